@@ -418,7 +418,7 @@ export const SUMMARY = v.object({
   ),
   /** Present if the test has ended the run itself. */
   stoppedByTest: flag,
-  /** Who has published the run, as in "ana@laptop (stated), token ci". Only the name of the token is proved. */
+  /** Who has published the run, as in "ana@laptop (name not verified), token ci". Only the name of the token is proved. */
   owner: optional(v.string()),
   /** Who has stopped or scaled the run, named in the same way. Only the last 19 are kept. */
   actions: optional(v.array(v.object({ kind: v.picklist(["stopped", "scaled"]), by: v.string(), atSeconds: amount }))),

@@ -44,21 +44,6 @@ export function clipped(text: string, columns: number): string {
   return `${leading(units, half).join("")}…${end.join("")}`;
 }
 
-/**
- * Shortens a sentence to `columns` while keeping it readable. Long words, such as URLs, are clipped first. If that is
- * not enough, the last words are left out.
- */
-export function shortened(sentence: string, columns: number): string {
-  const all = sentence.split(" ", columns + 2).map((word) => clipped(word, 2 * columns));
-  for (let width = columns; width >= MIN_WORD_COLUMNS; width--) {
-    const text = all.map((word) => clipped(word, width)).join(" ");
-    if (widthOf(text) <= columns) return text;
-  }
-  const kept = all.map((word) => clipped(word, MIN_WORD_COLUMNS));
-  while (kept.length > 1 && widthOf(`${kept.join(" ")} …`) > columns) kept.pop();
-  return `${kept.join(" ")} …`;
-}
-
 function leading(units: readonly string[], columns: number): string[] {
   let used = 0;
   const end = units.findIndex((unit) => (used += unitWidth(unit)) > columns);

@@ -17,6 +17,9 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   if (kind === THREAD_CRASH || kind === PROCESS_CRASH) return `crashed: ${onOneLine(reason)}`;
   if (kind === "test_fail") return `test.fail(): ${withoutPrefix(reason)}`;
   if (kind === "missing_capture") return `capture found nothing: ${reason}${answered}`;
+  // The kind "other" only says that no other kind fits, so the error's own text stands for it.
+  if (kind === "other")
+    return `${reason === "" || reason === kind ? "an unknown error" : `error "${reason}"`}${answered}`;
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
 }
 

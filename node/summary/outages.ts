@@ -21,14 +21,14 @@ export function mainOutage(summary: Summary): Outage | undefined {
 export function outageText(outage: Outage, summary: Summary): string {
   const names = firstNames((outage.endpoints ?? []).map(onOneLine), MAX_NAMES);
   const end = outage.ongoing && hasEnded(summary) ? ", until the end" : "";
-  const asked = outage.total && names !== "" ? `; only ${names} was asked then` : "";
-  return sentence(outage, summary, outage.total ? "" : names) + end + asked;
+  const asked = outage.total && names !== "" ? `; all requests of that time went to ${names}` : "";
+  return `${sentence(outage, summary, outage.total ? "" : names)} into the run${end}${asked}`;
 }
 
 /** Returns the text for a line with little room. An endpoint's path stands for its URL. */
-export function outageBrief(outage: Outage, summary: Summary): string {
+export function outageBrief(outage: Outage, summary: Summary, nameColumns = MIN_WORD_COLUMNS): string {
   const { endpoints = [], total } = outage;
-  const path = (name: string): string => clipped(printable(name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")), MIN_WORD_COLUMNS);
+  const path = (name: string): string => clipped(printable(name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")), nameColumns);
   const name = endpoints.length > 1 ? counted(endpoints.length, "endpoint") : path(endpoints[0] ?? "");
   return total ? sentence(outage, summary, "") + (name && ` (waiting for ${name})`) : sentence(outage, summary, name);
 }

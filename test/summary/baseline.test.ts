@@ -311,7 +311,7 @@ test("a gate that could not have seen a doubling does not say that the run is no
   const noisy = [1, 1.3, 0.8, 1.15, 0.9].map((level) => run({ level }));
   for (const summary of [judged(short(1), [short(1)]), judged(run(), noisy)]) {
     const { word, tone, headline } = verdictOf(summary);
-    assert.match(`${word} ${tone} ${headline}`, /^PASSED warn .*could not have seen a doubling/);
+    assert.match(`${word} ${tone} ${headline}`, /^PASSED warn .*too noisy to show even a 2x slowdown/);
   }
   const doubled = judged(short(3), [short(1)]);
   assert.match(`${doubled.outcome.exitCode} ${doubled.outcome.reasons}`, /^111 .*too few requests to be sure/);

@@ -196,6 +196,6 @@ test("load that a crashed thread has cost gives 111, however little it is", () =
   ]) {
     const summary = fullSummary({ ...base, ...loss });
     assert.deepEqual([exitCode({ ...summary, failures: [] }), exitCode(summary)], [0, 111]);
-    assert.equal(whyRateNotMet(summary), "a load thread crashed once, and load was lost: boom");
+    assert.equal(whyRateNotMet(summary), "a load thread crashed once, and load was lost: boom; see the agents' logs");
   }
 });

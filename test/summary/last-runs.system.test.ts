@@ -49,7 +49,7 @@ test("in 60 nights, unchanged runs pass, every regression fails at once, and a d
       if (n < DRIFTING) assert.equal(summary.baseline.drift, undefined);
     }
     const { tone, headline } = verdictOf(history.findLast(({ outcome }) => outcome.exitCode === 0));
-    assert.match(`${tone} ${headline}`, /^warn .* has become [12]\d% worse in small steps/);
+    assert.match(`${tone} ${headline}`, /^warn .* has become [12]\d% worse over several runs/);
   }
   t.diagnostic(`${alarms} of ${unchanged} nights without a regression did not pass`);
   assert.ok(alarms <= 0.02 * unchanged);
@@ -61,7 +61,7 @@ test("a return to the old level after one faster run passes, and is reported", (
   night(run({ level: 0.8 }));
   const { result, notes } = night(run()).baseline;
   assert.equal(result, "passed");
-  assert.match(notes.join(), /^since the last run, .*\(\+2\d.*may be an outlier$/);
+  assert.match(notes.join(), /^since the last run, .*\(\+2\d.*the runs before the last were as slow/);
   assert.deepEqual(night(run()).baseline.notes, []);
 });
 

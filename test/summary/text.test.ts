@@ -131,8 +131,8 @@ test("control characters in names do not reach the terminal", () => {
 });
 
 test("the supplement to another tool's summary says who has stopped the run", () => {
-  const actions = [{ kind: "stopped", by: "bob (stated)", atSeconds: 5 }];
-  assert.match(supplementText(fullSummary({ actions }), {}), /stopped after 5s by bob \(stated\)/);
+  const actions = [{ kind: "stopped", by: "bob (name not verified)", atSeconds: 5 }];
+  assert.match(supplementText(fullSummary({ actions }), {}), /stopped after 5s by bob \(name not verified\)/);
 });
 
 test("the verdict blames no threshold for a backend header that never came", () => {

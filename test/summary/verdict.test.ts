@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { printable } from "../../node/common/printable.ts";
 import { widthOf } from "../../node/summary/columns.ts";
 import { exitCode } from "../../node/summary/judging/findings.ts";
 import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
@@ -74,9 +75,9 @@ const CASES = [
   [
     healthy({ thresholds: [{ ...SLOW, metric: "http_req_waiting" }], generator: FIRST_BYTES }),
     99,
-    "FAILED: http_req_waiting p(95)<200 crossed; first bytes may be timed late",
+    "FAILED: http_req_waiting p(95)<200 crossed; time to first byte may be inflated",
   ],
-  [healthy({ generator: FIRST_BYTES }), 0, "PASSED: 2 thresholds held; first bytes may be timed late"],
+  [healthy({ generator: FIRST_BYTES }), 0, "PASSED: 2 thresholds held; time to first byte may be inflated"],
   [
     healthy({ iterations: counts(19), agents: { planned: 3, reported: 3, lost: 1, coverage: 1 } }),
     111,
@@ -97,7 +98,7 @@ const CASES = [
   [
     healthy({ refusals: refusalsBy(3, "http://web.monitoring.svc.cluster.local:8080") }),
     111,
-    "INCOMPLETE: 3 agents refused the target http://web.monitori….cluster.local:8080",
+    "INCOMPLETE: 3 agents refused the target http://web.monitoring.svc.cluster.local:8080",
   ],
   [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
   [saturatedFor(6), 0, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
@@ -168,7 +169,7 @@ test("a run without a request has not passed, whatever its state, its exit code 
   assert.equal(verdictOf({ ...idle, requests: { ...NO_REQUESTS, bytesReceived: 9 } }).word, "PASSED");
 });
 
-test("the line keeps its reason and fits 80 columns, whatever the length of the names", () => {
+test("the headline is one line that is never cut off, whatever the length of the names", () => {
   for (const part of ["x", "a b ", "界", "\u001b"]) {
     for (const length of [1, 12, 30, 45, 70, 5000]) {
       const name = part.repeat(length);
@@ -179,7 +180,10 @@ test("the line keeps its reason and fits 80 columns, whatever the length of the 
         [{ refusals: refusalsBy(10, name) }, /at least 10 agents refused the target ./],
         [{ iterations: counts(1), zones: { [name]: zone } }, /the zone .* lost all its agents/],
         [{ failures, failedIterations: { exception: 0, failed: 0, dataExhausted: 1 } }, /unique rows of .* ran out/],
-        [{ state: "aborted", abort: { cause: "setup", reason: `no login for ${name}` } }, /setup failed: no login for/],
+        [
+          { state: "aborted", abort: { cause: "setup", reason: `no login for ${name}` } },
+          /^(FAILED: )?setup failed(: no login for .*; no load was sent)?$/s,
+        ],
         [{ thresholds: [{ ...SLOW, metric: `m{zone:${name}}` }] }, /threshold.* crossed|<200 crossed/],
         [{ unsentVariables: [name] }, /did not reach the test/],
       ]) {
@@ -188,7 +192,10 @@ test("the line keeps its reason and fits 80 columns, whatever the length of the 
         const line = summaryText(summary).trimEnd().split("\n").at(-1);
         assert.match(line, reason);
         assert.match(headline, reason);
-        assert.ok(line.startsWith(`${word}: `) && widthOf(line) <= 80, line);
+        assert.equal(line, printable(`${word}: ${headline}`).trimEnd());
+        assert.ok(markdown(summary).split("\n")[0].includes(printable(headline)));
+        assert.ok(!line.endsWith("…") && widthOf(line) <= (length === 1 ? 80 : 500), line);
+        if (widthOf(printable(name)) <= 80) assert.doesNotMatch(line, /…/);
       }
     }
   }
@@ -268,7 +275,7 @@ test("the result names a silent target before the load that full agents dropped,
 test("a target that filled the agents is named first, even if it recovered before any timeout", () => {
   const full = healthy({ iterations: { ...counts(0), scheduled: 1000, dropped: { no_connection: 500 } } });
   const { reasons } = verdictOf({ ...full, outages: [OUTAGE] });
-  assert.equal(reasons[0], "the target did not answer for 15s from 4s");
+  assert.equal(reasons[0], "the target did not answer for 15s from 4s into the run; check its logs for that time");
   assert.match(reasons[1], /requests that wait for the target use these up$/);
   assert.doesNotMatch(verdictOf(full).reasons.join(), /target/);
 });
@@ -284,7 +291,10 @@ test("an outage leads every verdict and changes no exit code", () => {
   assert.equal(exitCode({ ...down, thresholds: [SLOW] }), 99);
   assert.equal(verdictOf({ ...down, thresholds: [SLOW] }).headline, `${headline}; 1 threshold crossed`);
   const ofTool = withOutcome(healthy({ outages: [OUTAGE] }), 1, ["Locust's reason"]);
-  assert.deepEqual(ofTool.outcome.reasons, [headline, "Locust's reason"]);
+  assert.deepEqual(ofTool.outcome.reasons, [
+    `${headline} into the run; check its logs for that time`,
+    "Locust's reason",
+  ]);
 });
 
 test("the charts shade an outage as the target's, and its endpoint stays text", () => {

@@ -155,7 +155,7 @@ test("every output tells of messages from another run, also after the summary wa
   const stored = readSummary(JSON.stringify(passing({ delivery })), "summary.json");
   assert.deepEqual(stored.delivery, delivery);
   for (const output of outputsOf(stored)) {
-    assert.match(output, /kept got 7 messages with the stamp of another run/);
+    assert.match(output, /kept got 7 messages that another run had sent/);
     assert.doesNotMatch(output, /clean got/);
   }
 });
@@ -163,7 +163,7 @@ test("every output tells of messages from another run, also after the summary wa
 test("every output shows repeated requests, and a script's failures outside http_req_failed", () => {
   const withFailure = (kind) => ({ failures: [{ name: "a", status: 0, kind, reason: "", count: 3 }] });
   for (const [summary, shown] of [
-    [passing(withFailure("repeated")), /3 requests met a kept connection/],
+    [passing(withFailure("repeated")), /3 requests had to be sent again/],
     [{ ...passing(withFailure("status")), script: true, requests: { ...FULL.requests, failed: 0 } }, /failed 3 times/],
   ]) {
     for (const output of outputsOf(summary)) assert.match(output, shown);
@@ -174,5 +174,5 @@ test("every output shows repeated requests, and a script's failures outside http
 test("numbers that a script never got are a warning, although the rate was met", () => {
   const summary = passing(inScenarios({ unusedNumbers: 30 }));
   assert.deepEqual([exitCode(summary), isGreen(summary), claimsRate(summary)], [0, false, true]);
-  assert.match(warningsOf(summary).at(-1).text, /^up to 30 were never used .* iterationInTest/);
+  assert.match(warningsOf(summary).at(-1).text, /iterationInTest, up to 30 were never used/);
 });

@@ -15,5 +15,5 @@ export function statedUserOf({ headers }: FastifyRequest): string | undefined {
 export function userOf(request: FastifyRequest): string | undefined {
   const stated = statedUserOf(request);
   const token = tokenNameOf(request)?.slice(0, MAX_NAME_LENGTH);
-  return [stated && `${stated} (stated)`, token && `token ${token}`].filter(Boolean).join(", ") || undefined;
+  return [stated && `${stated} (name not verified)`, token && `token ${token}`].filter(Boolean).join(", ") || undefined;
 }

@@ -1,13 +1,24 @@
 // Picks the figures of a running test that show trouble early: rate, latency, failures, users, agents and thresholds.
 
+import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
+import { clipped, MIN_WORD_COLUMNS } from "../../summary/columns.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
 import { mainOutage, outageBrief } from "../../summary/outages.ts";
 import { isFailing, lacksData } from "../../summary/state.ts";
 import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
+
+/** With names and errors of this width, each figure fits one line of a log. */
+const MAX_NAME_COLUMNS = 44;
+const MAX_CAUSE_COLUMNS = 66;
+
+/** Shortens a text of the test or the target, so that the figures beside it stay in view. */
+export function liveName(name: string, columns = MAX_NAME_COLUMNS): string {
+  return clipped(printable(name), columns);
+}
 
 export interface Figure {
   readonly text: string;
@@ -75,7 +86,8 @@ function generatorOf(summary: Summary): Figure[] {
 function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }: Summary): Figure[] {
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
   const share = failed === 0 ? "failures" : `${percent(failed / total)} of ${nounOf({ steps })}s failed`;
-  const reason = top === undefined ? "" : `, most often ${causeOf(top)} (${top.name})`;
+  const reason =
+    top === undefined ? "" : `, most often ${liveName(causeOf(top), MAX_CAUSE_COLUMNS)} (${liveName(top.name)})`;
   return [{ text: share + reason, tone: "bad" }];
 }
 
@@ -93,6 +105,6 @@ function thresholdsOf(summary: Summary): Figure[] {
   const worst = crossed.find(isFailing) ?? crossed[0];
   if (worst === undefined) return [{ text: heldText(thresholds), tone: "plain" }];
   const value = worst.value === null ? "" : ` is ${measuredText(worst, summary)}`;
-  const text = `${crossed.length} of ${thresholds.length} thresholds crossed: ${worst.metric} ${worst.expression}${value}`;
+  const text = `${crossed.length} of ${thresholds.length} thresholds crossed: ${liveName(worst.metric, MAX_CAUSE_COLUMNS)} ${liveName(worst.expression, MIN_WORD_COLUMNS)}${value}`;
   return [{ text, tone: isFailing(worst) ? "bad" : "warn" }];
 }

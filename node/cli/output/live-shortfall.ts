@@ -6,7 +6,6 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 import { hasTooFewVus } from "../../summary/judging/cost.ts";
-import { LATE_LIMIT_ADVICE } from "../../summary/judging/missing-load.ts";
 import { isHeldUpByTarget } from "../../summary/judging/silence.ts";
 
 /** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
@@ -82,7 +81,7 @@ function overloadText(summary: Summary, points: readonly SeriesPoint[]): string 
   if (isHeldUpByTarget(summary) || hasOutageIn(summary, points))
     return "the target has left requests unanswered, and the generator is overloaded";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";
-  return `the generator is overloaded; ${advice}; ${LATE_LIMIT_ADVICE}`;
+  return `the generator is overloaded; ${advice}; if it only stalled, raise --late-limit`;
 }
 
 function recentPoints({ current, recent, series }: Summary): SeriesPoint[] {

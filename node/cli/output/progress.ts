@@ -5,17 +5,25 @@ import type { MultiBar, SingleBar } from "cli-progress";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { clipped, widthOf } from "../../summary/columns.ts";
 import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
+import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
-import { type Figure, liveFigures, outageFigure, outageStatus, shortfallText } from "./live-figures.ts";
+import { type Figure, liveFigures, liveName, outageFigure, outageStatus, shortfallText } from "./live-figures.ts";
 import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
 const LINE_EVERY_MS = 5000;
 /** A progress line may be printed this early. Otherwise a slightly early poll would delay it until the next poll. */
 const EARLY_MS = 50;
+
+/** Viewers of CI logs show about this much without scrolling. What does not fit continues on an indented line. */
+const MAX_LINE_COLUMNS = 160;
+const INDENT = "  ";
+/** A log names this many scenarios each time, so that a test with many does not flood it. */
+const MAX_LOGGED_SCENARIOS = 5;
 
 /** The time and the live figures take this many rows below the bars. */
 const FIGURE_ROWS = 6;
@@ -186,17 +194,13 @@ class LineProgress implements Progress {
     this.#lastMs = nowMs;
     this.#lastStatus = status;
     this.#isRunning = summary.state === "running";
-    const scenarios = Object.entries(summary.scenarios).map(
-      ([name, { progress }]) =>
-        `${name}${hasEnd(summary) ? ` ${Math.floor(progress * 100)}%,` : ":"} ${detailOf(summary, name)}`,
-    );
     const figures = liveFigures(summary, shortfall).flatMap((row) =>
       row.length === 0 ? [] : row.map(({ text }) => text).join(", "),
     );
     const state = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}`;
     const head = [state, ...remainingOf(summary), ...conditions].join(", ");
     const outage = outageFigure(summary)?.text ?? [];
-    this.#stream.write(`${printable(`${head}  ${[outage, ...scenarios, ...figures].flat().join("; ")}`)}\n`);
+    this.#stream.write(logLines(head, [outage, ...scenarioTexts(summary), ...figures].flat()));
   }
 
   untilNextMs(): number {
@@ -208,6 +212,30 @@ class LineProgress implements Progress {
   }
 
   stop(): void {}
+}
+
+/** Joins the parts of a progress line. A part is never split, so that a search of the log finds it. */
+function logLines(head: string, parts: readonly string[]): string {
+  const lines = [head];
+  for (const [i, whole] of parts.entries()) {
+    const part = clipped(printable(whole), MAX_LINE_COLUMNS - INDENT.length);
+    const longer = lines.at(-1)! + (i === 0 ? INDENT : "; ") + part;
+    if (widthOf(longer) <= MAX_LINE_COLUMNS) lines[lines.length - 1] = longer;
+    else lines.push(INDENT + part);
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+/** If there are too many scenarios, those that are running are named first. */
+function scenarioTexts(summary: Summary): string[] {
+  const all = Object.entries(summary.scenarios);
+  const isRunning = (progress: number): boolean => progress > 0 && progress < 1;
+  const named = select(all, MAX_LOGGED_SCENARIOS, ([, { progress }]) => Number(isRunning(progress)));
+  const texts = named.shown.map(
+    ([name, { progress }]) =>
+      `${liveName(name)}${hasEnd(summary) ? ` ${Math.floor(progress * 100)}%,` : ":"} ${detailOf(summary, name)}`,
+  );
+  return named.leftOut === 0 ? texts : [...texts, `and ${counted(named.leftOut, "more scenario")}`];
 }
 
 /** Returns the time that is left, if it is known. For fixed numbers of iterations it is estimated from the pace so far. */

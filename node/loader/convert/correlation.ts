@@ -263,7 +263,7 @@ export class Correlation {
     const isSecret = isCredentialName(name) || this.secrets.has(value) || value.search(INNER_PASSWORD) >= 0;
     if (isSecret || where === "cookies" || (where === "headers" && !/^x-.*id$/.test(name))) return;
     const offers = this.#offers.get(value) ?? [];
-    const shown = `${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}`;
+    const shown = `"${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}"`;
     if (source === undefined) {
       if (KEY.test(wordsOf(name).at(-1) ?? "") && value !== "") this.#keys.getOrInsert(exchange, []).push(shown);
       if (exchange.isWrite ? this.#mayBeId(sent, offers) : offers.some(({ isFresh }) => isFresh))
@@ -285,10 +285,12 @@ export class Correlation {
       const keys = this.#keys.get(source.exchange)?.slice(0, MAX_SHOWN_KEYS).join(" and ");
       if (exchange.isWrite && keys)
         exchange.doubts.add(
-          `${shown} is new only if entry ${source.exchange.number} makes a second object with ${keys}`,
+          `${shown} comes from entry ${source.exchange.number}, which sends ${keys} every time, so the target may return the existing object`,
         );
     } else if (exchange.isWrite && (name === "" || looksLikeId(sent) || looksLikeId(source.given)))
-      exchange.doubts.add(`${shown} is taken from entry ${source.exchange.number}, where it may be another object's`);
+      exchange.doubts.add(
+        `${shown} is taken from the response of entry ${source.exchange.number}, which may not have created it`,
+      );
   }
 
   #mayBeId(sent: SentValue, offers: readonly Offer[]): boolean {

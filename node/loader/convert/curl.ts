@@ -47,7 +47,9 @@ export function convertCurl(commands: readonly Command[], file: string | null): 
   if (requests.length === 0) throw refusal(`${file} has no curl command`, "Give a file with a curl command.");
   const settings = calls[0]!.settings();
   if (calls.some((call) => JSON.stringify(call.settings()) !== JSON.stringify(settings)))
-    notes.push("the commands differ in TLS, proxy or HTTP version; the plan has those of the first");
+    notes.push(
+      "the commands differ in TLS, proxy or HTTP version; the plan has those of the first, so convert the others apart if they need their own",
+    );
   return { plan: planOf("curl", requests, settings), notes: [...notes, ...credentialNotes(requests)] };
 }
 
@@ -61,7 +63,9 @@ class Call {
     this.#options = options;
     this.#place = place;
     this.#notes = notes;
-    for (const name of LEFT_OUT) if (this.#has(name)) notes.push(`${place}--${name} has no effect in the plan`);
+    for (const name of LEFT_OUT)
+      if (this.#has(name))
+        notes.push(`${place}--${name} has no effect in the plan, which sends the request without this option`);
   }
 
   requests(): Recorded[] {
@@ -136,7 +140,9 @@ class Call {
     const type = this.#has("json") ? "application/json" : "application/x-www-form-urlencoded";
     const cookies = this.#all("cookie").filter((each) => each.includes("="));
     if (cookies.length < this.#all("cookie").length)
-      this.#notes.push(`${this.#place}the cookies in the file of --cookie were left out`);
+      this.#notes.push(
+        `${this.#place}the cookies in the file of --cookie were left out; give them as --cookie 'name=value'`,
+      );
     const implied = {
       accept: this.#has("json") ? type : "*/*",
       "accept-encoding": this.#has("compressed") ? "deflate, gzip, br, zstd" : undefined,

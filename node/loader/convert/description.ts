@@ -74,7 +74,7 @@ export async function readDescription(text: string, source: string, shown: strin
   if (unfollowed.size > 0) {
     const places = [...unfollowed].slice(0, MAX_LISTED).join(", ");
     notes.push(
-      `references that lead nowhere, to another host or out of the folder were not followed: ${unfollowed.size}, as at ${places}`,
+      `$ref links that lead nowhere, to another host or out of the folder were not followed: ${unfollowed.size}, as at ${places}; their steps may lack values, so correct the links or bundle the description into one file`,
     );
   }
   return description;

@@ -17,6 +17,8 @@ import { routeOf, valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "
 const MIN_THINK_MS = 100;
 /** The maximum number of HAR entries that one note lists. */
 const MAX_LISTED = 5;
+/** A note lists this many values of one step that may name existing data. */
+const MAX_DOUBTS = 20;
 /** Steps of a larger size in all give a plan far above its limit, and writing it would take much memory. */
 const MAX_SENT_CHARS = 2 * 1024 * 1024;
 const SIZE_HINT = "Record a shorter visit, or remove entries. A step can send a large body with bodyFile.";
@@ -27,6 +29,8 @@ const STATIC_PATH = /\.(?:avif|css|gif|ico|jpe?g|m?js|map|mp[34]|otf|png|svg|ttf
 const OF_THE_BROWSER =
   /^(?::|sec-|accept|content-|user-agent$|origin$|host$|cache-control$|pragma$|priority$|if-modified-since$)/;
 const HINT = "Save the requests in the network panel of a browser's developer tools as a HAR file.";
+
+const REMOVE = "remove the step unless that data may be changed";
 
 const pairs = v.nullish(
   v.array(v.object({ name: v.string(), value: v.nullish(v.string(), ""), fileName: v.nullish(v.string()) })),
@@ -157,12 +161,19 @@ function ownershipNotes(entries: readonly Entry[]): string[] {
   const noteOf = ({ request, response, url, doubts, isWrite, isOwn }: Entry): string | null => {
     const step = `${request.method} ${routeOf(url!)}`;
     if (doubts.size > 0)
-      return `${step} may ${isWrite ? "change" : "read"} an object that its iteration has not made: ${firstNames([...doubts], 4 * MAX_LISTED)}`;
+      return `${step} may ${isWrite ? "change" : "read"} existing data: ${listedDoubts(doubts)}; ${isWrite ? REMOVE : "check that it still exists when you run the plan"}`;
     // Some frameworks answer every POST with 201.
     const creates = request.method === "POST" && response.status === 201 && createdBy(routeOf(url!)) !== null;
-    return isWrite && !isOwn && !creates ? `${step} is repeated, and may change what was there before` : null;
+    return isWrite && !isOwn && !creates
+      ? `${step} is repeated in every iteration, and may change existing data; ${REMOVE}`
+      : null;
   };
   return [...Map.groupBy(entries, noteOf)].flatMap(([note, same]) => (note === null ? [] : `${listed(same)}: ${note}`));
+}
+
+function listedDoubts(doubts: ReadonlySet<string>): string {
+  const more = doubts.size - MAX_DOUBTS;
+  return [...doubts].slice(0, MAX_DOUBTS).join("; ") + (more > 0 ? `; and ${more} more` : "");
 }
 
 function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: Correlation): string[] {
@@ -172,13 +183,15 @@ function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: C
       status < 300 && status !== 204 && /json|html/.test(content.mimeType) && !content.text,
   );
   if (empty.length > 0)
-    notes.push(`${listed(empty)}: the file lacks the response's body, so no id or token from it is captured`);
+    notes.push(
+      `${listed(empty)}: the file lacks the response's body, so no id or token from it is captured; if later requests need one, export the recording again with the responses' content`,
+    );
   const all = [...unexplained.values()];
   if (all.length === 0) return notes;
   return [
     ...notes,
     `no response gave these values, which look like credentials or ids and stay as recorded: ${firstNames(all, 2 * MAX_LISTED)}; ` +
-      "they may expire, so replace each with a capture or with {{ secret.NAME }} before you share the plan",
+      "they may expire, so replace each with a capture from an earlier response, or with {{ secret.NAME }}, before you share the plan",
   ];
 }
 
@@ -246,7 +259,7 @@ function reasonsFor(entries: readonly Entry[], { hosts, keepsStatic }: HarOption
     hosts.length > 0 ? hosts.includes(host) || hosts.includes(hostname) : `.${hostname}`.endsWith(`.${site}`);
   return ({ url, request, response, _resourceType: type, _fromCache, _fetchType, startedDateTime }) => {
     if (response.status === 101 || /^wss?:$/.test(url?.protocol ?? ""))
-      return "WebSocket connections are not converted";
+      return "WebSocket connections are not converted (add a ws step by hand)";
     if (url === null || !/^https?:$/.test(url.protocol)) return "the URL is not an HTTP URL";
     if (!isOwn(url)) return `${url.host} is another site, which may not be yours to load (--host chooses the hosts)`;
     if (_fromCache || _fetchType === "Memory Cache" || _fetchType === "Disk Cache")
@@ -254,7 +267,8 @@ function reasonsFor(entries: readonly Entry[], { hosts, keepsStatic }: HarOption
     if (startedDateTime === UNKNOWN_TIME || request.method === "") return "the browser recorded no time or no method";
     if (!METHOD_NAME.test(request.method)) return `a plan cannot send the method ${request.method}`;
     if (response.status <= 0) return "the request was blocked or got no response";
-    if (response.content.mimeType.startsWith("text/event-stream")) return "event streams are not converted";
+    if (response.content.mimeType.startsWith("text/event-stream"))
+      return "event streams are not converted (add an sse step by hand)";
     const isStatic =
       STATIC_TYPE.test(type) || STATIC_TYPE.test(response.content.mimeType) || STATIC_PATH.test(url.pathname);
     return isStatic && request.method === "GET" && !keepsStatic
@@ -343,7 +357,9 @@ function bodyOf(entry: Entry, notes: string[], templateOf: (text: string, field?
   const lacksFile =
     params.some(({ fileName }) => fileName) || /; filename="[^"]+"\r\n(?:.+\r\n)*\r\n\r\n--/.test(text ?? "");
   if (lacksFile || (!text && params.length === 0 && bodySize > 0))
-    notes.push(`${listed([entry])} may lack its body or an uploaded file; give the step bodyFile or multipart`);
+    notes.push(
+      `${listed([entry])} may lack its body or an uploaded file; put the content into a file, and name that in the step under bodyFile or multipart`,
+    );
   const fields = text && mimeType.startsWith("multipart/form-data") ? textFieldsOf(text) : null;
   if (fields !== null)
     return { multipart: Object.fromEntries(fields.map(([name, value]) => [literal(name), templateOf(value, name)])) };

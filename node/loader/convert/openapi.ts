@@ -39,8 +39,12 @@ export async function convertOpenApi(
   const flow = new Flow(origin, chosen(operations, options, shown), new Collections(operations));
   for (const [reason, left] of Map.groupBy(flow.leftOut.keys(), (each) => flow.leftOut.get(each)))
     notes.push(`left out ${firstNames(left.map(nameOf), MAX_LISTED)}: ${reason}`);
+  if (flow.leftOut.size > 0)
+    notes.push("to test an operation that was left out, add a step for it to the plan by hand");
   if (!options.includesWrites && operations.some(({ method }) => !isReadMethod(method)))
-    notes.push(`operations that change data are left out (--writes keeps those on the plan's own objects)`);
+    notes.push(
+      `operations that change data are left out (--writes adds those that create objects, and that change or delete only these)`,
+    );
   if (flow.steps.length === 0) throw refusal([`${shown} has no operation to convert`, ...notes].join("; "), "");
   const env = Object.fromEntries(flow.steps.flatMap(({ writer }) => [...writer.env]));
   const awaited = flow.awaitedKeys();
@@ -52,22 +56,30 @@ export async function convertOpenApi(
   const writes = kept.filter(({ method }) => !isReadMethod(method)).map(nameOf);
   if (options.includesWrites)
     notes.push(
-      writes.length === 0 ? "the plan makes no write" : `each iteration makes these writes: ${writes.join(", ")}`,
+      writes.length === 0
+        ? "the plan makes no write, because none is known to be safe"
+        : `each iteration makes these writes: ${writes.join(", ")}; run the plan only against a test system`,
     );
   if (flow.steps.some(({ credentials }) => "authorization" in mapOrEmpty(credentials["headers"])))
     notes.push(
-      'a secret is the whole Authorization header, so begin it with the prefix that the API wants, such as "Token "',
+      'the plan sends its secret as the whole Authorization header, so begin the secret with the prefix that the API wants, such as "Token "',
     );
   const others = [...new Set(kept.map(({ server }) => server.origin ?? origin))].filter((each) => each !== origin);
   if (others.length > 0)
-    notes.push(`some operations have their own server, so the plan also loads ${others.join(", ")}`);
+    notes.push(
+      `some operations have their own server, so the plan also loads ${others.join(", ")}; remove their steps unless you may test that too`,
+    );
   if (origin === null)
-    notes.push(`it names no host, so change the plan's target from ${FALLBACK_TARGET}, or run it with --target`);
+    notes.push(
+      `the description names no host, so change the plan's target from ${FALLBACK_TARGET}, or run it with --target`,
+    );
   if (marked > 0)
-    notes.push(`${marked} of ${flow.steps.length} steps need a value that it does not give, and a comment marks each`);
+    notes.push(
+      `${marked} of ${flow.steps.length} steps need a value that the description does not give; search the plan for "Needs a value", and fill in each`,
+    );
   if (skipped > 0)
     notes.push(
-      `the plan skips ${skipped} of its steps until its env or -e gives ${firstNames([...awaited], MAX_LISTED)}`,
+      `the plan skips ${skipped} of its steps until you set ${firstNames([...awaited], MAX_LISTED)}, under env in the plan or with -e NAME=VALUE`,
     );
   const name = plainName(String(mapOrEmpty(description["info"])["title"] ?? ""), "api");
   const plan = {

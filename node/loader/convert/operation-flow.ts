@@ -96,19 +96,23 @@ export class Flow {
     // Each creation leaves room for its DELETE.
     if (this.steps.length + (method === "delete" ? 0 : this.#creations.size + 1) >= MAX_STEPS)
       return `a plan gets at most ${MAX_STEPS} steps (--only chooses among them)`;
-    if (operation.isStream) return "an event stream needs an sse step";
+    if (operation.isStream) return "it returns an event stream, which needs a step of the kind sse";
     const isRead = isReadMethod(method);
-    if (isRead && operation.isNamedAsAction) return "its name says that it changes something";
+    if (isRead && operation.isNamedAsAction)
+      return "its name says that it changes something, although its method only reads";
     const parameters = parametersIn(path);
     const keys = method === "post" ? this.#collections.keysOf(operation) : parameters.slice(-1).map(({ name }) => name);
     if (!isRead && (method === "post" ? keys.length === 0 : !shapeOf(operation).endsWith("/{}")))
-      return "it is not shown to create, change or delete one object of a collection";
+      return method === "post"
+        ? "the description does not show that it creates an object and returns its id, so it might change existing data"
+        : "its path does not end in the id of one object, so it might change existing data";
     const variables = new Map<string, string>();
     const sources: Source[] = [];
     for (const { name, before } of parameters) {
       const shape = shapeOf(operation, before);
       const source = this.#madeIn(shape, name) ?? (isRead ? this.#firstIn(shape, name) : undefined);
-      if (source === undefined && !isRead) return "its path names an object that the plan has not made";
+      if (source === undefined && !isRead)
+        return "its path needs an id that no step of the plan creates, so it would change existing data";
       if (source === undefined) continue;
       variables.set(before, source.variable);
       sources.push(source);
@@ -116,15 +120,16 @@ export class Flow {
     const values = isRead ? null : this.#valuesFor(operation, keys, sources);
     const writer = new StepWriter(operation, values);
     const step = writer.stepOf(this.#origin, variables);
-    if (values?.foreign.length) return `${values.foreign[0]} may name an object that the plan has not made`;
+    if (values?.foreign.length)
+      return `${values.foreign[0]} may refer to existing data, which the plan must not change`;
     // An operation that documents both 200 and 201 usually changes the object if it exists.
     const alwaysCreates = operation.statuses.includes(201) && !operation.statuses.includes(200) && !values?.hasCode;
     if (method === "post" && !values!.hasRandom && sources.length === 0 && !alwaysCreates)
-      return "it sends no new name, so it may change or return an existing object";
+      return "it sends no field that the plan could make unique, so it may change or return an existing object";
     if (method === "post" && writer.isBodyEmptied && sources.length === 0)
-      return "the description does not say which members its body needs";
+      return "the description does not say which fields its body needs";
     if (method === "post" && this.#collections.isDeletedElsewhere(operation))
-      return "what it makes would stay, because the API deletes such objects under another path";
+      return "the plan could not delete what it creates, because the API deletes such objects under another path";
     return { operation, step, writer, credentials: writer.credentials(), sources };
   }
 

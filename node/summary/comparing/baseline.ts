@@ -59,7 +59,13 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   if (busy !== null && asBusy.length > 0) {
     const again = judgeBy(summary, { ...earlier, baselines: asBusy, ofNoise: [asBusy] }, maxWorse, onRuns);
     if (again.result === "passed")
-      return { ...again, notes: [...again.notes, "runs on a calmer machine were left out"] };
+      return {
+        ...again,
+        notes: [
+          ...again.notes,
+          "the machine was busy, so this run was compared only with runs on an equally busy machine",
+        ],
+      };
   }
   const isTrusted = spoiled === null && busy === null;
   const ofWorse = worse.length > 0 && isTrusted ? "failed" : "incomplete";
@@ -71,17 +77,31 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const moved = looksWorse ? movedSeries(runs.map(withLoad), withLoad(summary)) : [];
 
   const notes: string[] = [];
-  if (busy !== null) notes.push(`the machine was busier than before, which slows a target on it: ${busy}`);
-  else if (spoiled !== null) notes.push(`this run ${spoiled}, so its figures may not be the target's`);
-  if (runs.length === 0) notes.push("there is no earlier run to compare with");
-  else if (judged.length === 0) notes.push("the runs share no figure with enough samples");
+  if (busy !== null)
+    notes.push(
+      `the machine was busier than before, which slows a target on it: ${busy}; repeat the run when the machine is idle`,
+    );
+  else if (spoiled !== null)
+    notes.push(`this run ${spoiled}, so its figures may not be the target's; correct that, and repeat the run`);
+  if (runs.length === 0)
+    notes.push("there is no earlier run to compare with; run the same test again to get a comparison");
+  else if (judged.length === 0)
+    notes.push(
+      "the runs share no metric with enough samples; make them longer, and keep the names of their requests the same",
+    );
   const [doubt] = worse.length > 0 ? [] : listed(suspected);
   if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
   if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
-  if (levels.drift !== undefined) notes.push(`in small steps, ${changeText(levels.drift[0]!)}`);
+  if (levels.drift !== undefined)
+    notes.push(
+      `over several runs that each passed, ${changeText(levels.drift[0]!)}; \`loadswarm compare\` with those runs shows when`,
+    );
   if (runs.length > 0) notes.push(...notesOnSteps(summary, changes), ...notesOnWarmUp(summary, runs));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
-  if (runs.length > 0 && areFew) notes.push(`it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance`);
+  if (runs.length > 0 && areFew)
+    notes.push(
+      `it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance; until you have that many earlier runs, the comparison is rough`,
+    );
   return {
     result: maxWorse === null ? "none" : result,
     runs: runs.map(({ run }) => run),
@@ -121,7 +141,7 @@ function notesOnWarmUp(summary: Summary, runs: readonly Summary[]): string[] {
   const other = runs.findLast(({ warmUp }) => warmUp?.seconds !== summary.warmUp?.seconds);
   if (other === undefined) return [];
   return [
-    `this run had ${textOf(summary)} and run ${other.run} ${textOf(other)}, so they measured different parts of the test`,
+    `this run had ${textOf(summary)} and run ${other.run} ${textOf(other)}, so they measured different parts of the test; use the same --warm-up`,
   ];
 }
 
@@ -171,12 +191,17 @@ function driftOf(
 }
 
 function notesOnNoise(judged: readonly Compared[], doubt: Regression | undefined, limit: number, areFew: boolean) {
-  if (doubt?.noise === null) return [`${changeText(doubt)}, but the runs have too few requests to be sure`];
-  if (doubt) return [`${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise)} may be chance`];
+  if (doubt?.noise === null)
+    return [`${changeText(doubt)}, but the runs have too few requests to be sure; make them longer`];
+  if (doubt)
+    return [
+      `${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise)} may be chance; repeat the run, if possible on a quieter machine`,
+    ];
   const noise = judged.find(({ key }) => key === MEDIAN)?.change.noise ?? 0;
   if (noise <= limit) return [];
   const noisy = areFew ? "few or so noisy" : "noisy";
-  return [`the runs are so ${noisy} that the median must rise by ${sizeText(noise)} to count as worse`];
+  const advice = "a smaller slowdown passes, so use more runs, longer ones or a quieter machine";
+  return [`the runs are so ${noisy} that the median must rise by ${sizeText(noise)} to count as worse; ${advice}`];
 }
 
 /** A return to the old level looks the same after an outlier and after an improvement, so it can only be reported. */
@@ -188,22 +213,29 @@ function notesOnReturn(judged: readonly Compared[], limit: number): string[] {
   });
   const [lost] = listed(returns.filter((one) => sizeOf(one) > limit));
   if (lost === undefined) return [];
-  return [`since the last run, ${changeText(lost)}; that passes only because one fast run may be an outlier`];
+  return [
+    `since the last run, ${changeText(lost)}; that passes, because the runs before the last were as slow; if the last run had a real improvement, it is gone`,
+  ];
 }
 
 function notesOnSteps(summary: Summary, changes: readonly Change[]): string[] {
   const compared = new Set(changes.filter(({ isChance }) => isChance !== null).map(({ metric }) => metric));
   const left = Object.keys(endpointsOf(summary)).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
   if (left.length === 0) return [];
-  return [`the times of ${counted(left.length, "step")}, such as ${left[0]}, are new or too few to compare`];
+  return [
+    `the times of ${counted(left.length, "step")}, such as ${left[0]}, are new or too few to compare; a slowdown there passes until this run and its baselines have enough requests`,
+  ];
 }
 
 function notesOnNamed(summary: Summary, named: readonly Summary[]): string[] {
   return named.flatMap((one) => {
     const why = whyUnlike(one, summary);
     if (why !== null) return [`run ${one.run} was left out, because it ${why}`];
-    if (one.plan !== summary.plan) return [`run ${one.run} is of another test, ${one.plan}`];
+    if (one.plan !== summary.plan)
+      return [`run ${one.run} is of another test, ${one.plan}; check that it is the baseline that you meant`];
     const isElsewhere = one.targets?.length && !one.targets.some((target) => summary.targets?.includes(target) ?? true);
-    return isElsewhere ? [`run ${one.run} had another target, ${one.targets![0]}`] : [];
+    return isElsewhere
+      ? [`run ${one.run} had another target, ${one.targets![0]}; check that it is the baseline that you meant`]
+      : [];
   });
 }

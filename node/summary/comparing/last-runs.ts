@@ -17,7 +17,7 @@ type Role = "baseline" | "unjudged" | "narrow" | "rejected" | "unusable";
 const KEPT: Readonly<Record<Role, number>> = { baseline: 20, unjudged: 20, narrow: 5, rejected: 5, unusable: 5 };
 
 const NO_BASELINE_LEFT =
-  "its last run did not pass its baselines, and those are no longer stored; `loadswarm accept` begins anew with a run";
+  "the test's last run did not pass its baselines, and those are no longer stored; choose a new baseline with `loadswarm accept RUN`";
 
 function roleOf(summary: Summary): Role {
   const result = summary.baseline?.result;

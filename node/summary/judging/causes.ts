@@ -31,8 +31,8 @@ export function crossedReasons(summary: Summary): Reason[] {
 export function baselineClause({ runs, worse, drift, blind }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
   if (worse.length === 0 && drift?.[0] !== undefined)
-    return `${figureName(drift[0])} has become ${worseText(drift[0])} in small steps`;
-  if (worse.length === 0 && blind) return "the gate could not have seen a doubling";
+    return `${figureName(drift[0])} has become ${worseText(drift[0])} over several runs`;
+  if (worse.length === 0 && blind) return "the baselines are too few or too noisy to show even a 2x slowdown";
   return `${worse.length === 0 ? "no " : ""}worse than ${counted(runs.length, "baseline")}`;
 }
 
@@ -45,13 +45,16 @@ export function baselineReasons({ baseline }: Summary): Reason[] {
     const busy = "the run looks worse, but its machine was busy; repeat it";
     const brief = "the run cannot be judged against its baseline";
     return [
-      { text: `${brief}: ${baseline.notes[0] ?? "they share no figure"}`, brief: baseline.busyMachine ? busy : brief },
+      {
+        text: `${brief}: ${baseline.notes[0] ?? "they have no metric in common"}`,
+        brief: baseline.busyMachine ? busy : brief,
+      },
     ];
   }
   if (baseline?.result !== "failed") return [];
   const { worse, runs, narrow } = baseline;
   if (worse.length === 0) return plain("the run is worse than its baseline");
-  const doubt = narrow ? "; this may be noise, as there are too few baselines to know" : "";
+  const doubt = narrow ? "; this may be noise, as there are too few baselines to know, so repeat the run" : "";
   return worse.map((one, i) => {
     const against = i === 0 ? ` (${runs.length === 1 ? "run" : "runs"} ${runs.join(", ")})` : "";
     return {
@@ -73,14 +76,15 @@ export function ownDelay({ generator, thresholds }: Summary): Reason[] {
   const areSpared = readDelay?.sparesDurations && ofTime.every(({ metric }) => REQUEST_DURATION.test(metric));
   if (ofTime.length > 0 && readDelay !== undefined && !areSpared) return [inflation(generator)];
   if (ofTime.length === 0 || generator.verdict !== "bottleneck") return [];
-  const text = "the generator was overloaded, so the timings include its own delay";
+  const text =
+    "the generator was overloaded, so the timings include its own delay; repeat the test with more CPU for it";
   return [{ text, brief: "the generator was overloaded" }];
 }
 
 export function inflation(generator: Summary["generator"]): Reason {
   const added = addedText(generator);
   if (generator.readDelay?.sparesDurations)
-    return { text: `the generator may have added ${added}`, brief: "first bytes may be timed late" };
+    return { text: `the generator may have added ${added}`, brief: "time to first byte may be inflated" };
   const brief = "the generator inflated the timings";
   return { text: `${brief}: it added ${added}`, brief };
 }
@@ -106,5 +110,5 @@ export function failedCalls(summary: Summary): Reason[] {
   const rate = summary.metrics["call_failed"];
   if (first === undefined || rate?.type !== "rate") return [];
   const brief = `${rate.passes} of ${counted(rate.passes + rate.fails, "call")} failed`;
-  return [{ text: `${brief}, most often with ${first.reason}`, brief }];
+  return [{ text: `${brief}, most often with error "${first.reason}"`, brief }];
 }

@@ -43,7 +43,7 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
   },
   import(names) {
     const brief = `the agents cannot import ${listed(names)}`;
-    const hint = `every pure package of a virtual environment travels, and a compiled one needs an image: ${BUILD_PYTHON_IMAGE}`;
+    const hint = `a package in pure Python is sent to them if it is installed in a virtual environment, and a compiled one needs an image: ${BUILD_PYTHON_IMAGE}`;
     return { brief, text: `the agents cannot import ${printable(names.join(", "))}, which your Python has; ${hint}` };
   },
   "shared file": (names) => ({

@@ -19,13 +19,17 @@ export interface Warning {
   readonly text: string;
 }
 
+/** A headline quotes a test's own error up to this length. A longer one is given in full among the warnings. */
+const MAX_QUOTED_CHARS = 240;
+
 /** Returns the findings, the most serious first. */
 export function findingsOf(summary: Summary, rules = RULES): Finding[] {
   return rules.flatMap(({ find, clause, warning, isNamed, exitCode = EXIT.pass, when: _when, ...rule }) =>
     find(summary).map((found): Finding => {
       const own = typeof found === "string" ? found : found.text;
       const text = isNamed ? warningText({ topic: rule.topic, text: own }) : own;
-      const brief = typeof found === "string" ? text : found.brief;
+      const whole = isNamed && text.length > MAX_QUOTED_CHARS ? rule.topic : text;
+      const brief = typeof found === "string" ? whole : found.brief;
       return {
         ...rule,
         exitCode,

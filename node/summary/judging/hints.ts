@@ -59,11 +59,15 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
     REASON.noSourceAddress,
     "Every agent must have each source address. Add it to an interface (ip address add), or take it off the list.",
   ],
-  [/^generator$/, REASON.bodyTooLarge, 'Do not check or capture this body (in a script: responseType "none").'],
+  [
+    /^generator$/,
+    REASON.bodyTooLarge,
+    'The body is too large to keep. Do not check or capture it (in a script: responseType "none").',
+  ],
   [
     /^generator$/,
     REASON.bodiesInFlight,
-    "Discard the bodies that nothing reads (in a script: discardResponseBodies), or add load threads or agents.",
+    "The responses in flight take too much memory. Discard the bodies that nothing reads (in a script: discardResponseBodies), or add load threads or agents.",
   ],
   [
     /^generator$/,
@@ -98,20 +102,24 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
   [
     /^blocked$/,
     REASON.notAllowed,
-    "Allow the address on every agent with --allow-target. In Kubernetes, give that flag to `loadswarm up`, or set " +
+    "The agents may not send load to this address. Allow the address on every agent with --allow-target. In Kubernetes, give that flag to `loadswarm up`, or set " +
       "the chart's allowTargets.",
   ],
   [
     /^timeout$/,
     new RegExp(`${REASON.connecting}|^ETIMEDOUT`),
-    "The target does not accept connections in time. A firewall may drop them, or its listen queue is full.",
+    "The target does not accept connections in time. A firewall may drop them, or its listen queue is full. Check both, or lower the load.",
   ],
   [
     /^timeout$/,
     REASON.unanswered,
-    "The target left requests waiting far longer than those that it answered. It may hang or be overloaded.",
+    "The target left requests waiting far longer than those that it answered. It may hang or be overloaded. Check its logs, or lower the load.",
   ],
-  [/^refused$/, /^DISCONNECT 142\b/, "Another client has connected with the same client id."],
+  [
+    /^refused$/,
+    /^DISCONNECT 142\b/,
+    "Another client has connected with the same client id. Give each VU an id of its own.",
+  ],
   [
     /^refused$/,
     /^(?:PUB(?:ACK|REC|COMP)|SUBACK|DISCONNECT) /,
@@ -139,7 +147,8 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
 const BY_KIND: Readonly<Record<string, string>> = {
   refused: "Nothing listens at this address. Check the port, and that the target runs and the agents can reach it.",
   dns: "The host name does not resolve. Check its spelling, and that the agents' name server knows it.",
-  timeout: "No complete response arrived in time. The target is overloaded or unreachable, or `timeout` is too short.",
+  timeout:
+    "No complete response arrived in time. The target is overloaded or unreachable, or `timeout` is too short. Check its logs, lower the load, or raise `timeout`.",
   reset:
     "The target closed the connection. It may be overloaded or restarting, or the port may speak TLS and need https://. " +
     "If it closes connections after a response without announcing that, set `http: { close: close }` in a plan, or " +
@@ -154,11 +163,13 @@ const BY_KIND: Readonly<Record<string, string>> = {
 
 /** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
 const ADVICE: Readonly<Record<string, string>> = {
-  blocked: "not sent, because a URL or a redirect leads outside the plan's targets",
+  blocked:
+    "not sent, because a URL or a redirect leads outside the plan's targets; if it may be loaded, add it to `target`",
   idle_close:
     "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
     "failures; set `http.idleTimeout` below its keep-alive timeout",
-  capture: "not sent, because it needs a variable that could not be captured from an earlier response",
+  capture:
+    "not sent, because it needs a variable that could not be captured from an earlier response; correct that capture",
   version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
 };
 
@@ -172,7 +183,8 @@ export function explained(kind: string): string {
   return Object.hasOwn(ADVICE, kind) ? `${kind} (${ADVICE[kind]})` : kind;
 }
 
-const PROXY = "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow.";
+const PROXY =
+  "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow. Check the logs of both.";
 
 const BY_STATUS: Readonly<Record<number, string>> = {
   401: "The target wants credentials. Check the authorization header or cookie, and that the token has not expired.",

@@ -1,18 +1,16 @@
 // Finds the planned load that the generator failed to send, and explains it.
 
-import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
 import { intervalS } from "../chart.ts";
-import { clipped, MIN_WORD_COLUMNS } from "../columns.ts";
 import { onOneLine, timesText } from "../failures.ts";
 import { duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
 import { starvation } from "./own-delay.ts";
-import type { Reason } from "./reason.ts";
+import { briefName, type Reason } from "./reason.ts";
 import { attemptsOf, errorCount, isHeldUpByTarget } from "./silence.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
@@ -32,7 +30,7 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 const MAX_CAUSE_COLUMNS = 22;
 
 /** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
-export const LATE_LIMIT_ADVICE = "if it was only paused, raise --late-limit";
+const LATE_LIMIT_ADVICE = "if it only stalled briefly, raise --late-limit so that iterations may start later";
 
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
@@ -40,9 +38,6 @@ const LOST_CAUSES =
 const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
 
 const because = (what: string, detail: string, brief = what): Reason[] => [{ text: `${what}: ${detail}`, brief }];
-
-/** Shortens a name for the headline. `shortened` clips only single words, so it would miss a long name with spaces. */
-const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
 
 function unsent(fraction: number, text: string, cause: LossCause | null = null): Reason[] {
   const share = `${percent(fraction)} of the load`;
@@ -56,7 +51,10 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
 /** Describes load that agents gave up at a limit. After the target's silence, the headline has room only for the share. */
 function shed(summary: Summary, fraction: number, text: string): Reason[] {
   const share = `${percent(fraction)} of the load was not sent`;
-  if (!isHeldUpByTarget(summary)) return [{ text, brief: `agents were at a limit, so ${share}`, fraction }];
+  if (!isHeldUpByTarget(summary))
+    return [
+      { text: `${text}; raise that limit, or use more agents`, brief: `agents were at a limit, so ${share}`, fraction },
+    ];
   return [{ text: `${text}; requests that wait for the target use these up`, brief: share, fraction }];
 }
 
@@ -87,7 +85,8 @@ export function missingLoad(summary: Summary): string[] {
 /** Returns one explanation for each way in which the generator missed more load than is tolerated. */
 export function shortfallsOf(summary: Summary): Reason[] {
   const isFinished = summary.state === "finished";
-  if (isFinished && summary.startedAt === null) return because("the run never started", "too few agents joined");
+  if (isFinished && summary.startedAt === null)
+    return because("the run never started", "too few agents joined; check them with `loadswarm status`");
   const reasons = [
     ...refusals(summary),
     ...emptyZones(summary),
@@ -99,7 +98,7 @@ export function shortfallsOf(summary: Summary): Reason[] {
   ];
   const isEmpty = isFinished && summary.iterations.started === 0 && !summary.stoppedByTest;
   return reasons.length === 0 && isEmpty
-    ? because("the run sent no load", "it did not start a single iteration")
+    ? because("the run sent no load", "it did not start a single iteration; check the rate, the VUs and the duration")
     : reasons;
 }
 
@@ -109,7 +108,7 @@ function refusals({ refusals = [] }: Summary): Reason[] {
     return because(
       `${agents} refused the target ${target}`,
       "allow it on every agent with --allow-target, which `loadswarm up` takes too (in the chart: allowTargets)",
-      `${listedAgentsText(refusals, all)} refused the target ${target}`,
+      `${listedAgentsText(refusals, all)} refused the target ${briefName(target)}`,
     );
   });
 }
@@ -119,7 +118,13 @@ function emptyZones({ zones = {}, iterations, vuTime }: Summary): Reason[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
   const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
   return Object.entries(zones).flatMap(([zone, { withoutAgents }]) =>
-    withoutAgents ? because(lost(onOneLine(zone)), "no other zone sends its load", lost(briefName(zone))) : [],
+    withoutAgents
+      ? because(
+          lost(onOneLine(zone)),
+          "no other zone sends its load; start agents there, and run the test again",
+          lost(briefName(zone)),
+        )
+      : [],
   );
 }
 
@@ -128,7 +133,10 @@ function crashedThreads({ failures = [], iterations, vuTime }: Summary): Reason[
   const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
   if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
   const times = timesText(crashes.reduce((sum, { count }) => sum + count, 0));
-  return because(`a load thread crashed ${times}, and load was lost`, onOneLine(crashes[0]!.reason));
+  return because(
+    `a load thread crashed ${times}, and load was lost`,
+    `${onOneLine(crashes[0]!.reason)}; see the agents' logs`,
+  );
 }
 
 function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
@@ -161,15 +169,16 @@ function missedIterations(summary: Summary): Reason[] {
   if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
     return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
   if (2 * (iterations.dropped["no_connection"] ?? 0) > missed)
-    return shed(summary, missed / scheduled, `${reason}: agents were ${AT_LIMIT} (see the run's log)`);
+    return shed(summary, missed / scheduled, `${reason}: agents were ${AT_LIMIT} (the run's log says which)`);
   const cause = mainCause(summary, {
     dropped,
     lost,
     loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
   });
   const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
-  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE}` : "";
-  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason + advice);
+  const advice = isMostlyLate ? `; it could not start them in time, so give it more CPU; ${LATE_LIMIT_ADVICE}` : "";
+  if (lost <= dropped && cause === null)
+    return unsent(missed / scheduled, reason + (advice || "; see the agents' logs"));
   const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
   return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);
 }
@@ -187,7 +196,7 @@ function lostVuTime(summary: Summary): Reason[] {
     const count = crashes.reduce((sum, one) => sum + one.count, 0);
     const others = agents.lost > 0 ? ", some of them by agents that were lost" : "";
     const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
-    return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}`);
+    return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}; see the agents' logs`);
   }
   // A VU waits when a `unique` data table has no row left, so that table is the likely cause, and not the agents.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
@@ -204,7 +213,7 @@ function lostVuTime(summary: Summary): Reason[] {
     return shed(
       summary,
       fraction,
-      `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (see the run's log)`,
+      `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (the run's log says which)`,
     );
   const usual = `lost VU time belonged to ${causes}${cause === null ? `, or to agents ${AT_LIMIT}` : ""}`;
   return unsent(fraction, `${reason}; ${explained(cause, usual)}`, cause);
@@ -217,7 +226,12 @@ export function hasRunOutOfResources(summary: Summary): boolean {
 
 function starvedVus(summary: Summary): Reason[] {
   const why = starvation(summary);
-  return why === null ? [] : because("the generator was kept from running, so its VUs sent too little", why);
+  return why === null
+    ? []
+    : because(
+        "the generator was kept from running, so its VUs sent too little",
+        `${why}; raise its CPU limit, or stop other work on its machine`,
+      );
 }
 
 /** Reports iterations that count as started although their requests never left the agent. */
@@ -238,7 +252,7 @@ function unsentRequests(summary: Summary): Reason[] {
   if (countOf("blocked") === 0 || countOf("blocked") + countOf("capture") < total || bytesSent > 0) return [];
   return because(
     "the run sent no load",
-    "its requests were blocked by the plan's targets or by the agents' --allow-target",
+    "its requests were blocked by the plan's targets or by the agents' --allow-target; add their address to both",
   );
 }
 

@@ -54,10 +54,12 @@ export function agentRows({ slowAgents = [] }: Summary): PartRow[] {
 }
 
 /** Returns the warnings about the rows that stand out. */
-export function outlierTexts(rows: readonly PartRow[]): string[] {
-  const named = rows.filter(({ finding }) => finding !== null).map(({ label, finding }) => `${label} ${finding}`);
+export function outlierTexts(rows: readonly PartRow[], advice: string): string[] {
+  const named = rows
+    .filter(({ finding }) => finding !== null)
+    .map(({ label, finding }) => `${label} ${finding}; ${advice}`);
   return named.length > MAX_NAMED + 1
-    ? [...named.slice(0, MAX_NAMED), `${named.length - MAX_NAMED} more stand out`]
+    ? [...named.slice(0, MAX_NAMED), `${named.length - MAX_NAMED} more stand out, which the table lists`]
     : named;
 }
 

@@ -4,6 +4,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { MAX_PACING_ERROR_MS } from "../../metrics/self-diagnosis.ts";
 import { duration } from "../format.ts";
 import { hasTooFewVus } from "./cost.ts";
+import { isHeldUpByTarget } from "./silence.ts";
 
 /** VUs count as starved if the generator did not get to run for this part of their time. The estimate is too rough for less. */
 const MIN_STARVED_FRACTION = 0.5;
@@ -11,9 +12,9 @@ const MIN_STARVED_FRACTION = 0.5;
 const MIN_STARVED_SECONDS = 3;
 
 const TIMING = {
-  kernel: "responses were timed by their arrival",
-  read: "responses were timed when they were read",
-  mixed: "some responses were timed by their arrival, and some when they were read",
+  kernel: "a response's time ends when it arrives, even if the generator is busy",
+  read: "a response's time includes any wait for a busy generator to read it",
+  mixed: "some responses' times include any wait for a busy generator to read them",
 };
 
 const share = (fraction: number): string => `${Math.round(100 * fraction)}%`;
@@ -23,23 +24,25 @@ const wholeMs = (ms: number): string => duration(Math.round(ms));
 export function addedText({ addedDelay, readDelay }: Summary["generator"]): string {
   if (addedDelay === undefined) return `up to about ${wholeMs(readDelay?.med ?? 0)}`;
   const atP95 = addedDelay["p(95)"] === 0 ? "" : `${wholeMs(addedDelay["p(95)"])} to p(95) and `;
-  const of = readDelay?.sparesDurations ? " of the times of first bytes and events" : "";
+  const of = readDelay?.sparesDurations ? " of the time to first byte or event" : "";
   return `up to ${atP95}${wholeMs(addedDelay["p(99)"])} to p(99)${of}`;
 }
 
 /** Returns the verdict on the generator, with the size of each error that has led to it. */
-export function generatorText({ generator, metrics }: Summary): string {
+export function generatorText(summary: Summary): string {
+  const { generator, metrics } = summary;
   const { verdict, addedDelay, readDelay, pauses } = generator;
   const pacing = metrics["pacing_error"];
-  const lateMs = pacing?.type === "trend" ? pacing["p(99)"] : 0;
+  // The maximum is shown, because a percentile would suggest a share that a small run does not have.
+  const lateMs = pacing?.type === "trend" && pacing["p(99)"] > MAX_PACING_ERROR_MS ? pacing.max : 0;
+  const needsCpu = verdict === "bottleneck" && !hasTooFewVus(summary) && !isHeldUpByTarget(summary) && !summary.outages;
   return [
     verdict,
     ...(verdict === "bottleneck" ? ["it limited the test at times"] : []),
     ...(readDelay !== undefined || addedDelay?.["p(99)"] ? [`it added ${addedText(generator)}`] : []),
     ...(pauses === undefined ? [] : [`it was paused ${share(pauses.fraction)} of the time`]),
-    ...(verdict !== "ok" && lateMs > MAX_PACING_ERROR_MS
-      ? [`1% of the iterations started ${wholeMs(lateMs)} late or more`]
-      : []),
+    ...(verdict !== "ok" && lateMs > 0 ? [`some iterations started behind schedule, by up to ${wholeMs(lateMs)}`] : []),
+    ...(needsCpu ? ["give the test more cores or agents"] : []),
   ].join("; ");
 }
 
@@ -68,7 +71,7 @@ export function bursts({ generator: { pauses } }: Summary): string[] {
   if (pauses === undefined) return [];
   return [
     `the generator was kept from running ${share(pauses.fraction)} of the time and for up to ${wholeMs(pauses.maxMs)} ` +
-      "at once, and sent what had fallen due together; a CPU limit or other work on its machine does that",
+      "at once, and then sent the overdue requests together; raise its CPU limit, or stop other work on its machine",
   ];
 }
 

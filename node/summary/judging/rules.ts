@@ -1,10 +1,8 @@
 // Lists the rules of the verdict, the most serious first. The manual's list is generated from this table.
 
 import { EXIT } from "../../common/errors.ts";
-import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { listedAgentsText } from "../agents.ts";
-import { clipped, MIN_WORD_COLUMNS } from "../columns.ts";
 import { onOneLine, withoutPrefix } from "../failures.ts";
 import { counted, duration } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
@@ -23,7 +21,7 @@ import { differencesOf } from "./differences.ts";
 import { hasLostTeardown, hasRunOutOfResources, shortfallsOf } from "./missing-load.ts";
 import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
 import { bursts, inflatedTimings } from "./own-delay.ts";
-import { plain, type Reason } from "./reason.ts";
+import { briefName, plain, type Reason } from "./reason.ts";
 import { errorCount, outageReasons, silenceOf } from "./silence.ts";
 import { allFailed, mostlyUnanswered, throwingScenarios, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
@@ -111,7 +109,7 @@ const OF_EXIT_CODES: readonly Rule[] = [
     ...decides(EXIT.unreachable, "partial"),
     find: (one) => (one.partial ? [`no results came after ${after(one)}, so the end is unknown`] : []),
     warning: (one) =>
-      `the agents stopped sending results; these are the last known results, after ${after(one)}, and the outcome is unknown`,
+      `the agents stopped sending results; these are the last known results, after ${after(one)}, and the outcome is unknown; check the agents with \`loadswarm status\``,
     explains: [...EVERYTHING, "cause"],
   },
   warns("no quorum", "The run is active, and its agent cannot reach a majority.", warnings.noQuorum),
@@ -287,7 +285,7 @@ const OF_CAUSES: readonly Rule[] = [
   },
   {
     ...warns("variable not sent", "A k6 script read a variable that your shell has and the agents lack.", (one) => {
-      const names = clipped(printable(one.unsentVariables?.join(", ") ?? ""), MIN_WORD_COLUMNS);
+      const names = briefName(one.unsentVariables?.join(", ") ?? "");
       return warnings.unsentVariables(one).map((text) => ({ text, brief: `${names} did not reach the test` }));
     }),
     weight: "cause",
@@ -348,7 +346,7 @@ const DOUBTS: readonly Rule[] = [
     "renewal",
     "A [renewal](plans/setup.md#renewal) failed or timed out.",
     warnings.failedRenewals,
-    "a renewal failed",
+    "a renewal of the setup failed",
   ),
   warns(
     "never started",
@@ -360,7 +358,7 @@ const DOUBTS: readonly Rule[] = [
     "too few VUs",
     "`maxVUs` keeps more agents from helping.",
     warnings.tooFewVus,
-    "the VUs were too few for more agents",
+    "maxVUs is too low to use more agents",
   ),
   warns(
     "limited by the plan",
@@ -415,13 +413,13 @@ const DOUBTS: readonly Rule[] = [
     "Scrapes failed, or series were left out.",
     (one) => [...warnings.failedScrapes(one), ...warnings.unobservedTexts(one)],
     ({ observed }) =>
-      observed!.failed > 0 ? "scrapes of the target's metrics failed" : "not every series was observed",
+      observed!.failed > 0 ? "scrapes of the target's metrics failed" : "some of the target's metrics are missing",
   ),
   warns(
     "tokens missing",
     "Not all tokens were counted.",
     (one) => [...warnings.agentsWithoutTokens(one), ...warnings.streamsWithoutUsage(one)],
-    "not all tokens were counted",
+    "not all LLM tokens were counted",
   ),
   warns(
     "not measured",
@@ -440,10 +438,15 @@ const DOUBTS: readonly Rule[] = [
   warns(
     "uneven instance",
     "An instance of the target [stands out](results/where.md#who-stands-out).",
-    (one) => outlierTexts(instanceRows(one)),
-    "an instance of the target stands out",
+    (one) => outlierTexts(instanceRows(one), "check that instance of the target"),
+    "an instance of the target is slow or failing",
   ),
-  warns("uneven agent", "An agent stands out.", (one) => outlierTexts(agentRows(one)), "an agent stands out"),
+  warns(
+    "uneven agent",
+    "An agent stands out.",
+    (one) => outlierTexts(agentRows(one), "check that agent's machine and network"),
+    "one agent's results differ from the others'",
+  ),
   warns("warn threshold", "A threshold with `level: warn` was crossed.", warnings.warnThresholds, ""),
   warns("too many series", "A tag had too many values.", warnings.overflow, "a tag had too many values"),
   warns(

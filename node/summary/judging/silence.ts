@@ -6,7 +6,7 @@ import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { mainOutage, outageBrief, outageText } from "../outages.ts";
-import type { Reason } from "./reason.ts";
+import { MAX_NAME_COLUMNS, type Reason } from "./reason.ts";
 
 /** With a lower share, a few stray timeouts would blame the target for agents that are simply too small. */
 const MIN_SILENT_FRACTION = 0.01;
@@ -63,10 +63,14 @@ export function outageReasons(summary: Summary): Reason[] {
   if (main === undefined) return [];
   const others = summary.outages!.filter((one) => one !== main);
   const [listed, rest] = [others.slice(0, MAX_LISTED_OUTAGES - 1), others.length - (MAX_LISTED_OUTAGES - 1)];
-  const brief = outageBrief(main, summary);
+  const brief = outageBrief(main, summary, MAX_NAME_COLUMNS);
   return [main, ...listed]
-    .map((one) => outageText(one, summary))
-    .concat(rest > 0 ? [`there ${rest === 1 ? "was" : "were"} ${counted(rest, "more outage")}`] : [])
+    .map((one) => outageText(one, summary) + (one === main ? "; check its logs for that time" : ""))
+    .concat(
+      rest > 0
+        ? [`there ${rest === 1 ? "was" : "were"} ${counted(rest, "more outage")}, which the charts of --html show`]
+        : [],
+    )
     .map((text) => ({ text, brief }));
 }
 
@@ -80,5 +84,7 @@ export function silenceOf(summary: Summary): Reason[] {
   if (summary.outages !== undefined || count === 0 || !(hasHandshakes || isHeldUpByTarget(summary))) return [];
   const attempts = counted(attemptsOf(summary, count), hasHandshakes ? "attempt" : nounOf(summary));
   const brief = summary.requests.bytesReceived > 0 ? "the target stopped answering" : "the target did not answer";
-  return [{ brief, text: `${brief}: ${count} of ${attempts} got no response in time` }];
+  return [
+    { brief, text: `${brief}: ${count} of ${attempts} got no response in time; check its logs, or lower the load` },
+  ];
 }

@@ -8,8 +8,11 @@ import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { measuredIterations, measuredPoints } from "../warm-up.ts";
 import { failedCalls, failedRequests } from "./causes.ts";
-import { plain, type Reason } from "./reason.ts";
+import { advised, plain, type Reason } from "./reason.ts";
 import { attemptsOf } from "./silence.ts";
+
+const DEBUG = "`loadswarm debug` shows one iteration step by step";
+const CHECK_TARGET = "check that the target runs, and that the agents can reach it";
 
 export const NO_REQUEST = "no request was sent";
 
@@ -34,18 +37,18 @@ export function untested(summary: Summary): Reason[] {
   const isAllFailed = requests.failed === requests.total && (unreached >= requests.total || isNothingSent);
   if (isAllFailed && requests.failed > 0) return failedRequests(summary);
   const thrown = failedIterations?.exception ?? 0;
-  if (thrown > 0 && thrown >= measuredIterations(summary)) return plain("every iteration ended with an exception");
+  if (thrown > 0 && thrown >= measuredIterations(summary))
+    return advised("every iteration ended with an exception", DEBUG);
   if (state === "finished" && wereVusSlowed(summary))
-    return plain("the generator was overloaded, so its VUs sent less than they should");
+    return advised("the generator was overloaded, so its VUs sent less than they should", "give it more CPU");
   // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
   // What a package sends outside `measure` is counted only if it is HTTP, so its connections have to stand for that.
   if (sent === 0 && summary.packages?.connections && iterations.completed > 0) return [];
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
-  if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
-  return plain(
-    iterations.started > 0 && iterations.completed === 0 ? "no request or iteration ever ended" : NO_REQUEST,
-  );
+  if (sent > 0) return advised(`the target did not answer any of ${counted(sent, nounOf(summary))}`, CHECK_TARGET);
+  const isStuck = iterations.started > 0 && iterations.completed === 0;
+  return isStuck ? advised("no request or iteration ever ended", DEBUG) : plain(NO_REQUEST);
 }
 
 /** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no dropped iteration shows that. */
@@ -84,7 +87,7 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
   const count = (isHttp ? requests.unanswered : 0) + unjudgedOf(summary).withoutResponse;
   const all = attemptsOf(summary, count);
   return count > MAX_UNANSWERED_FRACTION * all
-    ? plain(`${count} of ${counted(all, nounOf(summary))} got no answer`)
+    ? advised(`${count} of ${counted(all, nounOf(summary))} got no answer`, CHECK_TARGET)
     : [];
 }
 
@@ -107,5 +110,5 @@ export function throwingScenarios(summary: Summary): Reason[] {
   // If all of them throw, `untested` says so.
   if (names.length === all.length && untested(summary).length > 0) return [];
   const texts = summary.throwingFlows ?? names.map(([name]) => `the scenario ${name}`);
-  return texts.flatMap((text) => plain(`every iteration of ${printable(text)} ended with an exception`));
+  return texts.flatMap((text) => advised(`every iteration of ${printable(text)} ended with an exception`, DEBUG));
 }

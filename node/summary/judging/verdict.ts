@@ -3,7 +3,7 @@
 import { EXIT } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import type { Outcome, Summary } from "../../core/summary-type.ts";
-import { shortened, widthOf } from "../columns.ts";
+import { widthOf } from "../columns.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { hasEnded, hasHeld, isFailing, lacksData, stateText } from "../state.ts";
@@ -17,8 +17,9 @@ export interface Verdict {
   readonly tone: "good" | "warn" | "bad";
   /** The reasons why the run did not pass, the most serious first. */
   readonly reasons: readonly string[];
-  /** The text after `word`. It gives the reasons, shortened to fit one line, or the evidence if the run passed. */
+  /** The text after `word`. It gives the reasons, or the evidence if the run passed. It is never cut off. */
   readonly headline: string;
+  /** True if the headline leaves out reasons or their details. */
   readonly isShortened: boolean;
 }
 
@@ -31,7 +32,7 @@ const INCOMPLETE: readonly number[] = [
   EXIT.interrupted,
 ];
 
-/** The line of the verdict fits a terminal of this width. */
+/** A headline leaves out details and lesser reasons to fit this width. Its main reason stays whole, however long. */
 const LINE_COLUMNS = 80;
 /** The banner of a page lists this many reasons. The table of thresholds has the rest. */
 const MAX_BANNER_REASONS = 10;
@@ -81,7 +82,7 @@ export function verdictOf(summary: Summary): Verdict {
   if (result === "passed") return passed(summary);
   const word = result === "failed" ? "FAILED" : "INCOMPLETE";
   const candidates = [reasons.join("; "), ...shortHeadlines(summary, outcome)];
-  const headline = candidates.find((text) => fits(word, text)) ?? fitted(word, candidates.at(-1)!);
+  const headline = candidates.find((text) => fits(word, text)) ?? candidates.at(-1)!;
   return {
     word,
     tone: result === "failed" ? "bad" : "warn",
@@ -106,10 +107,6 @@ export function bannerOf(
 
 function fits(word: Verdict["word"], headline: string): boolean {
   return widthOf(printable(`${word}: ${headline}`)) <= LINE_COLUMNS;
-}
-
-function fitted(word: Verdict["word"], headline: string): string {
-  return fits(word, headline) ? headline : shortened(printable(headline), LINE_COLUMNS - `${word}: `.length);
 }
 
 /** Returns headlines for the reasons, from longest to shortest. The last has only the most serious reason. */
@@ -155,14 +152,16 @@ function passed(summary: Summary): Verdict {
   const outage = findings.find(({ topic }) => topic === "outage");
   if (outage !== undefined && limits.length === 0) parts.push(parts.shift()!);
   if (outage !== undefined) parts.unshift(...parts.splice(parts.indexOf(outage.clause), 1));
-  while (parts.length > (outage === undefined ? 2 : 1) && !fits("PASSED", parts.join("; "))) parts.pop();
+  // The first doubt stays even if the line gets longer, or the run would seem to have passed without any.
+  const needed = 1 + parts.findIndex((part) => doubts.has(part) || part === outage?.clause);
+  while (parts.length > Math.max(1, needed) && !fits("PASSED", parts.join("; "))) parts.pop();
   const isSure =
     held === thresholds.length && findings.every(({ warning }) => warning === null) && (held > 0 || doubts.size === 0);
   return {
     word: "PASSED",
     tone: isSure ? "good" : "warn",
     reasons: [],
-    headline: fitted("PASSED", parts.join("; ")),
+    headline: parts.join("; "),
     isShortened: false,
   };
 }

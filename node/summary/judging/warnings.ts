@@ -11,6 +11,7 @@ import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
+import { explained } from "./hints.ts";
 import { MAX_MISSED_FRACTION, PLAN_LIMIT_REASONS } from "./missing-load.ts";
 import { attemptsOf, isHeldUpByTarget } from "./silence.ts";
 
@@ -22,14 +23,17 @@ const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"])
 export function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
   const attempts = summary[phase]?.attempts ?? 0;
   if (attempts < 2) return [];
-  const rest = phase === "setup" ? "; what an earlier attempt created may be left on the target" : "";
+  const rest =
+    phase === "setup"
+      ? "; what an earlier attempt created may be left on the target"
+      : "; check that it has cleaned up";
   return [`it began ${timesText(attempts)}, because its agent was lost, paused or told to leave${rest}`];
 }
 
 export function failedRenewals({ renewals }: Summary): string[] {
   if (!renewals?.failed) return [];
   const { passed, failed, error = "no reason is known" } = renewals;
-  const part = `${failed} of ${counted(passed + failed, "attempt")} failed, and the VUs kept the value that they had`;
+  const part = `${failed} of ${counted(passed + failed, "attempt")} to renew the setup's result failed, so the VUs kept the old value, which may have expired`;
   return [`${part}; the last error: ${onOneLine(error)}`];
 }
 
@@ -37,7 +41,9 @@ export function scenariosNotStarted(summary: Summary): string[] {
   if (summary.state !== "finished") return [];
   return Object.entries(summary.scenarios).flatMap(([name, { waitsFor }]) =>
     waitsFor
-      ? [`${name} never started, because the agents did not agree that ${waitsFor.join(" and ")} had ended`]
+      ? [
+          `${name} never started, because the agents did not agree that ${waitsFor.join(" and ")} had ended; check for lost agents, and run the test again`,
+        ]
       : [],
   );
 }
@@ -50,7 +56,7 @@ export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[numb
 
 export function loadChanges({ changes = [] }: Summary): string[] {
   const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
-  return all.length === 0 ? [] : [all.join(", ")];
+  return all.length === 0 ? [] : [`${all.join(", ")}; the results are for the changed load, and not for the plan's`];
 }
 
 /** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
@@ -66,7 +72,7 @@ export function overflow({ overflow }: Summary): string[] {
   if (overflow === undefined) return [];
   return [
     `the tag "${overflow.tag}" has too many values, so some are counted together as ${OTHER}; totals and thresholds ` +
-      "are still exact",
+      "are still exact; keep ids out of the tag, for example by giving such requests one fixed name",
   ];
 }
 
@@ -82,13 +88,15 @@ export function unmeasuredSelectors(summary: Summary): string[] {
   const selectors = summary.thresholds
     .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
     .map(({ metric }) => metric);
-  return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
+  return [...new Set(selectors)].map(
+    (selector) => `${selector} matched nothing, because no sample had these tags; correct the threshold's tags`,
+  );
 }
 
 export function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): string[] {
   if (withoutTokens === undefined) return [];
   return [
-    `tokens and errors within streams are missing for ${withoutTokens} of ${counted(reported, "agent")}; ` +
+    `LLM tokens and errors within streams are missing for ${withoutTokens} of ${counted(reported, "agent")}; ` +
       "upgrade those that `loadswarm status` marks as outdated",
   ];
 }
@@ -107,25 +115,31 @@ export function unmeasuredTokens(summary: Summary): string[] {
     ({ metric, noData }) => noData && baseName(metric).startsWith("llm_time_") && LLM_METRICS.has(baseName(metric)),
   );
   if (unmeasured === undefined || !hasEnded(summary)) return [];
-  return [`${unmeasured.metric} has a threshold, but no successful stream of a model server gave it a value`];
+  return [
+    `${unmeasured.metric} has a threshold, but no successful stream of a model server gave it a value; check that the test requests a streamed completion, and that it succeeds`,
+  ];
 }
 
 export function errorEvents(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "error_event");
   if (count === 0) return [];
   return [
-    `streams sent ${counted(count, "event")} of the type error; a plan can expect one with until: { event: error }`,
+    `streams sent ${counted(count, "event")} of the type error; check the target's logs, or if a step of a plan expects one, give it until: { event: error }`,
   ];
 }
 
 export function absentHeader(summary: Summary): string[] {
   const isAbsent = summary.addresses?.length === 0 && hasEnded(summary) && summary.requests.total > 0;
-  return isAbsent ? ["no response had the header of --backend-header, so there are no results by instance"] : [];
+  return isAbsent
+    ? ["no response had the header of --backend-header, so there are no results by instance; check the header's name"]
+    : [];
 }
 
 export function failedScrapes({ observed }: Summary): string[] {
   if (observed?.error === undefined || observed.failed === 0) return [];
-  return [`${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}`];
+  return [
+    `${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}; check that the agents can reach the metrics URL`,
+  ];
 }
 
 /** Returns at most one warning for each URL. */
@@ -133,8 +147,10 @@ export function unobservedTexts({ observed }: Pick<Summary, "observed">): string
   return (observed?.sources ?? []).flatMap(({ url, scrapes, failed, error, leftOut }) => {
     const why = "they are too many or too long, or the run was too short for two scrapes";
     const problems = [
-      ...(failed > 0 ? [`${failed} of ${scrapes} scrapes failed (${error})`] : []),
-      ...(leftOut > 0 ? [`${leftOut} series were left out, because ${why}`] : []),
+      ...(failed > 0
+        ? [`${failed} of ${scrapes} scrapes failed (${error}); check that the agents can reach this URL`]
+        : []),
+      ...(leftOut > 0 ? [`${leftOut} series were left out, because ${why}; select fewer metrics, or run longer`] : []),
     ];
     return problems.length === 0 ? [] : [`${url}: ${problems.join("; ")}`];
   });
@@ -143,7 +159,9 @@ export function unobservedTexts({ observed }: Pick<Summary, "observed">): string
 export function foreignMessages({ delivery = {} }: Summary): string[] {
   return Object.entries(delivery).flatMap(([name, { foreign = 0 }]) =>
     foreign > 0
-      ? [`${name} got ${counted(foreign, "message")} with the stamp of another run, not counted as received`]
+      ? [
+          `${name} got ${counted(foreign, "message")} that another run had sent, which are not counted as received; give each run its own topic or queue`,
+        ]
       : [],
   );
 }
@@ -154,13 +172,13 @@ export function unobservedMessages(summary: Summary): string[] {
     .filter(([, { unobserved }]) => unobserved > 0)
     .map(
       ([name, { unobserved }]) =>
-        `${name} did not get ${unobserved} messages that do not count as missing, because a subscriber joined after the first message or left too soon after the last`,
+        `${name} did not get ${unobserved} messages that do not count as missing, because a subscriber joined after the first message or left too soon after the last; start subscribers before the publishers, and end them later`,
     );
 }
 
 export function unreadyAgents({ unready = [] }: Summary): string[] {
   return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
-    return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}: ${reason}`;
+    return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")} sent no load for a time: ${reason}`;
   });
 }
 
@@ -170,7 +188,9 @@ const MAX_NAMED = 10;
 export function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
   if (names.length === 0) return [];
   const who = `${names.length === 1 ? "agent" : "agents"} ${firstNames(names, MAX_NAMED)}`;
-  return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
+  return [
+    `${who} had to wait for a core, so the swarm would have been slower to replace a lost agent; give the agents more CPU`,
+  ];
 }
 
 export function unreportedResults({ unreported = [] }: Summary): string[] {
@@ -179,16 +199,21 @@ export function unreportedResults({ unreported = [] }: Summary): string[] {
     .slice(0, MAX_NAMED)
     .map(
       ({ agent, afterSeconds, maxSeconds }) =>
-        `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)}`,
+        `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)} of the run`,
     );
   const more = unreported.length > MAX_NAMED ? `, and those of ${unreported.length - MAX_NAMED} more` : "";
-  return [`requests that lost agents sent after their last report are not counted: ${periods.join(", ")}${more}`];
+  return [
+    `requests that lost agents sent after their last report are not counted: ${periods.join(", ")}${more}; the target may have received more than this summary shows`,
+  ];
 }
 
 /** Skips iterations that ended because a table ran out, which `missingLoad` reports. */
 export function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
   const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
-  return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
+  return counts.map(
+    ([why, count]) =>
+      `${count} of ${started} were ended by ${why}; \`loadswarm debug\` shows one iteration step by step`,
+  );
 }
 
 export function unsentVariables({ unsentVariables: names = [], differences = [] }: Summary): string[] {
@@ -213,7 +238,15 @@ export function planLimits({ iterations: { dropped, scheduled } }: Summary): str
   const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
   if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
   const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
-  return [`${share} were dropped as ${reasons.join(" or ")}; a threshold on dropped_iterations can fail such a run`];
+  const causes = reasons.map((reason) =>
+    reason === "max_vus"
+      ? "all VUs were busy (raise maxVUs, unless the target hung)"
+      : "the time ran out (raise maxDuration)",
+  );
+  return [
+    `${share} were dropped as ${reasons.join(" or ")}, because ${causes.join(" or ")}; a threshold on ` +
+      "dropped_iterations can fail such a run",
+  ];
 }
 
 export function tooFewVus(summary: Summary): string[] {
@@ -226,7 +259,9 @@ export function unusedNumbers({ scenarios, agents }: Summary): string[] {
     if (count === undefined) return [];
     // A lost agent may have used numbers after its last report.
     const numbers = `${agents.lost > 0 ? "up to " : ""}${count} ${count === 1 ? "was" : "were"} never used`;
-    return [`${numbers} in the scenario ${name}, so a script that picks rows by iterationInTest has skipped as many`];
+    return [
+      `of the values of iterationInTest, ${numbers} in the scenario ${name}; this matters only if the script picks rows of data by it`,
+    ];
   });
 }
 
@@ -236,7 +271,7 @@ export function unsentRequests(summary: Summary): string[] {
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
   const total = attemptsOf(summary, count);
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
-  const kinds = unsent.map(({ kind }) => kind).join(" or ");
+  const kinds = unsent.map(({ kind }) => explained(kind)).join(" or ");
   return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];
 }
 
@@ -248,7 +283,7 @@ export function repeatedRequests(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "repeated");
   if (count === 0) return [];
   return [
-    `${counted(count, "request")} met a kept connection that the target closed, and may have arrived twice, as in k6`,
+    `${counted(count, "request")} had to be sent again, because the target closed a keep-alive connection, and may have arrived twice, as in k6; check the target's keep-alive timeout`,
   ];
 }
 
@@ -258,16 +293,22 @@ export function uncountedFailures(summary: Summary): string[] {
   const isError = (kind: string): boolean => summary.errors.some((error) => error.kind === kind);
   const count = countOfKinds(summary, (kind) => kind === "status" || (isError(kind) && !UNFAILED_KINDS.has(kind)));
   if (count === 0) return [];
-  return [`streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6`];
+  return [
+    `streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6; to fail the run on them, add a check and a threshold on checks`,
+  ];
 }
 
 export function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {
   const isOnlyInterrupted = total === 0 && (state === "stopped" || state === "aborted");
   if (total + unanswered === 0 || failed < total || isOnlyInterrupted) return [];
-  return [`every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}`];
+  return [
+    `every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}; \`loadswarm debug\` shows a request and its response`,
+  ];
 }
 
 export function noQuorum(summary: Summary): string[] {
   if (!summary.noQuorum || hasEnded(summary)) return [];
-  return ["the agent cannot reach a majority of the swarm, so load and results may be missing"];
+  return [
+    "the agent cannot reach a majority of the swarm, so load and results may be missing; check the agents with `loadswarm status`",
+  ];
 }

@@ -32,6 +32,8 @@ import { selectZones, zoneColumns } from "./zones.ts";
 const MAX_ROWS = 30;
 const MAX_THRESHOLDS = 100;
 const MAX_TEXT_LENGTH = 300;
+/** A finding of the verdict gets more room, because it ends with what to do. */
+const MAX_FINDING_LENGTH = 600;
 
 const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
 
@@ -59,8 +61,8 @@ function verdict(summary: Summary): string[] {
   const { word, tone, headline, reasons, isShortened } = verdictOf(summary);
   const listed = isShortened ? reasons.slice(0, MAX_ROWS) : [];
   return [
-    `## ${SIGNS[tone]}${word}: ${code(headline)}`,
-    ...(listed.length === 0 ? [] : [listed.map((text) => `- ${code(text)}`).join("\n")]),
+    `## ${SIGNS[tone]}${word}: ${codeUpTo(headline, Infinity)}`,
+    ...(listed.length === 0 ? [] : [listed.map((text) => `- ${codeUpTo(text, MAX_FINDING_LENGTH)}`).join("\n")]),
   ];
 }
 
@@ -69,11 +71,14 @@ export function comparisonBlocks(summary: Summary, hasLimit: boolean): string[] 
   return [...(hasLimit ? [...verdict(summary), ...warnings(summary)] : []), ...changes(summary)];
 }
 
-/** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */
 export function code(untrusted: string): string {
+  return codeUpTo(untrusted, MAX_TEXT_LENGTH);
+}
+
+/** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */
+function codeUpTo(untrusted: string, maxLength: number): string {
   const characters = [...printable(untrusted)];
-  const text =
-    characters.length > MAX_TEXT_LENGTH ? `${characters.slice(0, MAX_TEXT_LENGTH).join("")}…` : characters.join("");
+  const text = characters.length > maxLength ? `${characters.slice(0, maxLength).join("")}…` : characters.join("");
   const fence = "`".repeat(1 + Math.max(0, ...(text.match(/`+/g) ?? []).map((run) => run.length)));
   // The padding is safe, because Markdown strips one space from each side of a code span.
   return /^[ `]|[ `]$|^$/.test(text) ? `${fence} ${text} ${fence}` : `${fence}${text}${fence}`;
@@ -127,7 +132,7 @@ function facts(summary: Summary): string[] {
 function warnings(summary: Summary): string[] {
   const lines = warningsOf(summary)
     .slice(-MAX_ROWS)
-    .map(({ topic, text }) => `- **${topic}**: ${code(text)}`);
+    .map(({ topic, text }) => `- **${topic}**: ${codeUpTo(text, MAX_FINDING_LENGTH)}`);
   return lines.length === 0 ? [] : [lines.join("\n")];
 }
 

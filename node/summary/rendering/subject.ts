@@ -37,7 +37,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ["warm-up", warmUpTexts(summary)],
     ["renewed", renewalTexts(summary)],
     ["clients", packagesTexts(summary)],
-    ["owner", summary.owner === undefined ? [] : [summary.owner]],
+    ["run by", summary.owner === undefined ? [] : [summary.owner]],
     ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
     ["cost", hasEnded(summary) ? costTexts(summary) : []],
     ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
@@ -75,7 +75,7 @@ function packagesTexts({ packages }: Summary): string[] {
   const { connections, uncounted = [] } = packages;
   return [
     ...(connections > 0
-      ? [`${counted(connections, "connection")} of packages, whose answers were timed when they were read`]
+      ? [`npm packages opened ${counted(connections, "connection")}; a busy generator makes their calls look slower`]
       : []),
     ...(uncounted.length > 0
       ? [`not counted: what was sent to ${firstNames(uncounted, MAX_NAMED)} outside measure()`]

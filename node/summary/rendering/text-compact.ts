@@ -87,7 +87,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
       failedIterationCounts(summary.failedIterations).map(([why, count]) => `${count} by ${why}`),
     ),
     ...(iterations.madeUp
-      ? line("made up", [`${iterations.madeUp} started late, after a stall of the generator`])
+      ? line("behind schedule", [`${iterations.madeUp} started late, after a stall of the generator`])
       : []),
     ...(requests.bytesSent > 0 ? data : ofHttp(data)),
     ...selection.shown.flatMap(metric),

@@ -5,7 +5,7 @@ import { printable } from "../../common/printable.ts";
 import type { Metric, Summary } from "../../core/summary-type.ts";
 import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { agentCountText, peakNote } from "../agents.ts";
-import { packed, wrapped } from "../columns.ts";
+import { packed, UNWRAPPED, wrapped } from "../columns.ts";
 import { movedLines } from "../comparing/moved.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "../format.ts";
@@ -60,7 +60,8 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const summary = withPrintableNames(untrusted);
   const style = { ...styleOf(colour, listsAll, mode === "compact"), trendCells: options.trendCells };
   const { word, tone, headline, reasons } = verdictOf(untrusted);
-  const verdict = style[tone](style.strong(printable(`${word}: ${headline}`)));
+  // The verdict stays on one line, so that a search of the log finds all of it.
+  const verdict = style[tone](style.strong(printable(`${word}: ${headline}`))) + UNWRAPPED;
   const warnings = warningsOf(untrusted)
     // In compact mode, omit "warn" thresholds here. They are already listed, and would distract from failed ones.
     .filter(({ topic }) => (mode === "full" || topic !== "warn threshold") && !topic.startsWith("uneven"))
@@ -348,7 +349,7 @@ function ledger(summary: Summary, style: Style): string[] {
   const sum = reasons.reduce((total, [, count]) => total + count, 0);
   const named = reasons.length === 0 ? "" : ` (${reasons.map(([reason, count]) => `${count} ${reason}`).join(", ")})`;
   return [
-    `  ${style.strong("ledger")}  scheduled ${scheduled} = started ${started}${madeUp ? ` (${madeUp} made up)` : ""} + dropped ${sum}${named} + lost ${lost}`,
+    `  ${style.strong("ledger")}  scheduled ${scheduled} = started ${started}${madeUp ? ` (${madeUp} behind schedule)` : ""} + dropped ${sum}${named} + lost ${lost}`,
     ...(summary.vuTime === undefined ? [] : [`          ${vuTimeText(summary.vuTime)}`]),
   ];
 }

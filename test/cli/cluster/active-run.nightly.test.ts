@@ -58,7 +58,7 @@ it("keeps a run from a change that would ruin it, and gives its command the whol
   await t.test("up and down refuse, and advise a stop in the same cluster", async () => {
     const stop = /`loadswarm stop \w\S+ --to k8s:\/\/load --kube-context prod`, or give --force/;
     const up = await run("up", ...SWARM, "--allow-target", "other.test", "--timeout", "1s");
-    assert.match(up.err, /is running for \S+ \(stated\), and the agents could no longer load 127\.0\.0\.1/);
+    assert.match(up.err, /is running for \S+ \(name not verified\), and the agents could no longer load 127\.0\.0\.1/);
     const down = await run("down", ...SWARM);
     for (const { err } of [up, down]) assert.match(err, stop);
     assert.deepEqual([up.code, down.code, cluster.changes], [104, 104, []]);

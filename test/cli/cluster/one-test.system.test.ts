@@ -80,14 +80,14 @@ it("names a run's owner and the user who changes it through another agent, and s
 
   const follower = cluster.start([...publish, "--min-agents", "2"], { LOADSWARM_USER: "zoë" });
   await until("the run sends", () => hits > 0);
-  const [, run] = /^(\S+) .* http:\/\/127\S+ +zoë \(stated\), token ci /m.exec(
+  const [, run] = /^(\S+) .* http:\/\/127\S+ +zoë \(name not verified\), token ci /m.exec(
     await cluster.output(["status", ...to(b)]),
   );
   await cluster.output(["scale", run, "--factor", "0.5", ...to(b)], { LOADSWARM_USER: "x, token root" });
   await cluster.output(["stop", run, ...to(b)], { LOADSWARM_USER: "bob" });
   const { stdout, stderr } = await follower.finished;
   for (const text of [stdout, stderr]) {
-    assert.match(text, /scaled after \S+ by x__token_root \(stated\), token ci/);
-    assert.match(text, /stopped after \S+ by bob \(stated\), token ci/);
+    assert.match(text, /scaled after \S+ by x__token_root \(name not verified\), token ci/);
+    assert.match(text, /stopped after \S+ by bob \(name not verified\), token ci/);
   }
 });

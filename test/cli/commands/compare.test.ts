@@ -52,7 +52,7 @@ test("only the statistics that exceed --max-worse are listed", async () => {
   const { err } = await runCli(["compare", file(10), file(12), "--max-worse", "15"]);
   assert.equal(
     err,
-    "warning: it takes 5 baselines to know how much runs differ by chance\n" +
+    "warning: it takes 5 baselines to know how much runs differ by chance; until you have that many earlier runs, the comparison is rough\n" +
       "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n" +
       "FAILED: http_req_duration med is 20% worse than the baseline, maybe by chance\n",
   );
@@ -107,7 +107,7 @@ test("compare says that a run was scaled or is partial, and a partial one cannot
   const change = { state: "running", partial: true, changes: [{ atSeconds: 5, factor: 0.1 }] };
   writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(file(10), "utf8")), ...change }));
   const { out } = await runCli(["compare", file(10), path]);
-  assert.match(out, /\nafter .*\n +load changed: scaled to 0\.1 x the plan at 5s\n +partial: /);
+  assert.match(out, /\nafter .*\n +load changed: scaled to 0\.1 x the plan at 5s; .*\n +partial: /);
   const { warnings } = JSON.parse((await runCli(["compare", file(10), path, "--json"])).out);
   assert.deepEqual([warnings.before.length, warnings.after.length], [0, 2]);
   assert.equal((await runCli(["compare", file(10), path, "--max-worse", "10"])).code, 112);

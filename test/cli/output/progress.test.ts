@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { startProgress, withShortfallNotes } from "../../../node/cli/output/progress.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { HOSTILE, SHOWN } from "../../support/controls.ts";
+import { forSeeds } from "../../support/random.ts";
 import { FakeIo } from "../fake-io.ts";
 
 const COLUMNS = 80;
@@ -92,7 +93,7 @@ it("bars and lines show a missing quorum and the factor in force as soon as they
     assert.equal(condition(seen(io.stdout.text)[0]!), shown);
   }
   assert.deepEqual(
-    plain.stdout.text.trimEnd().split("\n").map(condition),
+    plain.stdout.text.match(/^running .*/gm).map(condition),
     steps.map(([, shown]) => shown),
   );
 });
@@ -202,7 +203,7 @@ it("the reason is that of the last seconds, not that of most drops in the run", 
   const progress = await startProgress(io.stdout, io);
   progress.update(running(Array(20).fill(0), { late: 2000 }));
   progress.update(running(Array(30).fill(0), { late: 2000, max_vus: 1000 }));
-  assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\n.*all VUs are busy/);
+  assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\nrunning .*all VUs are busy/s);
 });
 
 it("an outage comes first in every display, stays after its end, and brings no advice to raise maxVUs", async () => {
@@ -216,10 +217,59 @@ it("an outage comes first in every display, stays after its end, and brings no a
     for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
   progress.stop();
   const [going, over] = ["has not answered", "did not answer"].map((verb) => `the target ${verb} for 4s from 0s`);
-  const firstFigures = plain.stdout.text.split("\n").map((line) => /  ([^;]*)/.exec(line)?.[1]);
-  assert.deepEqual(firstFigures, [going, over, undefined]);
+  const firstFigures = plain.stdout.text.match(/^running .*/gm).map((line) => /  ([^;]*)/.exec(line)[1]);
+  assert.deepEqual(firstFigures, [going, over]);
   assert.equal(seen(io.stdout.text)[1], `  ${over}`);
   assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped", over]);
+});
+
+it("no line of a log has over 160 characters, and every problem is named with its figures", async () => {
+  const runs = [];
+  forSeeds(200, (random) => {
+    const part = () =>
+      random.pick(["x", "a b", "界", "\x1b", "\n", "/", "😀"]).repeat(random.pick([1, 1, 9, 40, 3000]));
+    const name = () => part() + part();
+    const [drops, shortfall, cause] = random.pick([
+      [{ refused_target: 9 }, { refusals: [{ agent: name(), target: name() }] }, "--allow-target does not cover"],
+      [{ late: 300 }, {}, "overloaded"],
+      [{ vus_elsewhere: 300 }, {}, "iterations are dropped"],
+      [{}, { unready: [{ agent: name(), reason: name() }] }, "did not get ready"],
+      [{}, { noQuorum: true }, "cannot reach a majority"],
+    ]);
+    const scenarios = Array.from({ length: random.pick([1, 3, 50]) }, (_, i) => [
+      name() + i,
+      { ...scenario, ...(random.next() < 0.3 && { waitsFor: [name(), name()] }) },
+    ]);
+    const hasOutage = random.next() < 0.5;
+    const live = running([0, 0, 0], drops, {
+      ...shortfall,
+      plannedSeconds: 86_399,
+      scenarios: Object.fromEntries(scenarios),
+      agents: { planned: 300, reported: 300, lost: 120, coverage: 1 },
+      warmUp: { seconds: 60 },
+      renewals: { passed: 1, failed: 1234 },
+      changes: [{ atSeconds: 1, factor: 0.123456 }],
+      requests: { ...summary.requests, total: 40, failed: 40 },
+      failures: [{ name: name(), status: 503, kind: "status", reason: name(), count: 40 }],
+      thresholds: [{ metric: `m{name:${name()}}`, expression: "p(99.9)<100", ok: false, value: 7 }],
+      ...(hasOutage && { outages: [{ atSeconds: 1, seconds: 4, ongoing: true, endpoints: [name()] }] }),
+    });
+    runs.push([live, [cause, ...(hasOutage ? ["has not answered", "for 4s from 1s"] : [])]]);
+  });
+  const always = ["warming up, ", "1234 renewals failed", "0/s of 100/s", "(120 lost)", "below the plan: "];
+  always.push("100.00% of requests failed, most often status 503", "1 of 1 thresholds crossed", "p(99.9)<100 is 7");
+  for (const [live, wanted] of runs) {
+    const io = new FakeIo();
+    (await startProgress(io.stdout, io)).update(live);
+    const { text } = io.stdout;
+    const lines = text.trimEnd().split("\n");
+    assert.ok(lines.length <= 12 && lines.every((line) => [...line].length <= 160), text);
+    assert.ok(
+      lines.every((line, i) => line.startsWith(i === 0 ? "running " : "  ")),
+      text,
+    );
+    for (const each of [...always, ...wanted]) assert.ok(text.includes(each), `${each} in ${text}`);
+  }
 });
 
 it("a threshold without data is not said to hold", async () => {

@@ -119,7 +119,7 @@ for (const [name, textOf] of Object.entries(TESTS))
 
     it("warns of the renewal that failed, and shows no token", () => {
       assert.deepEqual([summary.renewals.failed, summary.renewals.everySeconds], [1, 1]);
-      assert.match(result.stderr, /1 of \d+ attempts failed.*503/s);
+      assert.match(result.stderr, /1 of \d+ attempts to renew .*failed.*503/s);
       assert.doesNotMatch(result.stdout + result.stderr, /token-number/);
     });
   });

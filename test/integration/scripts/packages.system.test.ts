@@ -76,7 +76,7 @@ for (const [tool, write] of Object.entries(TOOLS)) {
       const compared = figuresByKey(JSON.parse(json()));
       assert.ok(compared.has("call_duration med") && compared.has("http_req_duration{name:ask} med"));
       assert.match(text, /a listener's mistake/);
-      assert.match(text, /4 connections of packages, whose answers were timed.*call_duration\.+: avg=[\d.]+[mµ]?s /s);
+      assert.match(text, /npm packages opened 4 connections; .*call_duration\.+: avg=[\d.]+[mµ]?s /s);
       assert.doesNotMatch(text, /http_reqs/);
       assert.match(text, /using postgres:\/\/app:\*\*\*@db/);
       assert.doesNotMatch(text + json(), /hunter2/);

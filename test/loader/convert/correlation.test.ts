@@ -170,7 +170,7 @@ it("a short id is followed under its object's name, in a query, in an encoded ro
     [`GET /?p=${post}`, {}],
   ];
   const { err } = await replay(t, visit, { customer: 42, post: 5 }, { customer: 77, post: 6 });
-  assert.match(err, /entry 2: POST \/orders\/ .*quantity=42 stays/);
+  assert.match(err, /entry 2: POST \/orders\/ .*quantity=42" stays/);
 });
 
 const notesOf = (...exchanges) =>
@@ -180,12 +180,15 @@ it("a write is named unless its object comes from the response that made it", ()
   const edit = ["PUT /notes/7", {}];
   const made = ["POST /notes", {}, { body: '{"id":7}' }];
   assert.equal(notesOf(made, edit), "");
-  assert.match(notesOf(made.with(1, { body: '{"name":"a"}' }), edit), /7 is new only if entry 1 .* name=a/);
-  assert.match(notesOf(edit), /PUT \/notes\/7 .*: 7 stays/);
-  assert.match(notesOf(["GET /notes/7", {}], made, edit), /PUT \/notes\/7 .*: 7 stays/);
+  assert.match(notesOf(made.with(1, { body: '{"name":"a"}' }), edit), /"7" comes from entry 1, which sends "name=a"/);
+  assert.match(notesOf(edit), /PUT \/notes\/7 .*: "7" stays/);
+  assert.match(notesOf(["GET /notes/7", {}], made, edit), /PUT \/notes\/7 .*: "7" stays/);
   for (const body of ['[{"id":7}]', '<a href="/notes/7">', '{"id":7,"number":7}'])
-    assert.match(notesOf(["POST /notes", {}, { body }], edit), /PUT \/notes\/7 .*: 7 is taken from entry 1/);
-  assert.match(notesOf(["POST /pages", { body: '{"title":"home"}' }], ["PUT /pages/home", {}]), /: home stays/);
+    assert.match(
+      notesOf(["POST /notes", {}, { body }], edit),
+      /PUT \/notes\/7 .*: "7" is taken from the response of entry 1/,
+    );
+  assert.match(notesOf(["POST /pages", { body: '{"title":"home"}' }], ["PUT /pages/home", {}]), /: "home" stays/);
   assert.match(notesOf(["POST /settings", {}]), /POST \/settings is repeated/);
 });
 
@@ -212,7 +215,7 @@ it("an id from the response to a change, a search or a part's creation is not ta
     ["POST /users/lookup", '{"user":{"id":7}}'],
     ["POST /user/notes", '{"user_id":7}', 201],
   ])
-    assert.match(notesOf([request, {}, { body, status }], ["DELETE /users/7", {}]), /DELETE .*: 7 is taken/, request);
+    assert.match(notesOf([request, {}, { body, status }], ["DELETE /users/7", {}]), /DELETE .*: "7" is taken/, request);
   assert.equal(notesOf(["POST /user/create", {}, { body: '{"id":7}' }], ["DELETE /users/7", {}]), "");
 });
 

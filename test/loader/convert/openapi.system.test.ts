@@ -51,14 +51,14 @@ it("only safe methods are sent, with an id from the list, and a step without a v
   const { got, out, err } = await sentFor(t, JSON.stringify(PETS));
   assert.deepEqual(got, ["GET /v1/pets Bearer T", "GET /v1/pets/5 Bearer T"]);
   assert.match(out, /# Needs a value: env\.owner_name\n +- name: GET \/owners\/\{name\}/);
-  assert.match(err, /--writes keeps those[^]*1 of 3 steps need a value[^]*the secret token/);
+  assert.match(err, /--writes adds those[^]*1 of 3 steps need a value[^]*the secret token/);
 });
 
 it("a plan deletes only what it has made", async (t) => {
   const writes = ({ got }) => got.filter((line) => !line.startsWith("GET"));
   const made = await sentFor(t, stringify(PETS), ["--writes"]);
   assert.match(writes(made).join(), /^POST \/v1\/pets Bearer T \{"name":"t\w{9}"\},DELETE \/v1\/pets\/9 Bearer T$/);
-  assert.match(made.err, /left out DELETE \/owners\/\{name\}: its path names an object/);
+  assert.match(made.err, /left out DELETE \/owners\/\{name\}: its path needs an id that no step/);
   assert.equal(writes(await sentFor(t, stringify(PETS), ["--writes"], 409)).length, 1);
 });
 

@@ -64,7 +64,8 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   }
   for (const [spec, place] of specs.filter(([{ value }]) => value === undefined)) {
     const source = sourceOf(spec, place);
-    if (typeof spec["as"] !== "string") place.note("was left out, because it has neither as nor value");
+    if (typeof spec["as"] !== "string")
+      place.note("was left out, because it has neither as nor value; add one of these keys");
     else if (source !== null) {
       const isSoft = !(spec["strict"] ?? context.isStrict);
       // In Artillery, a header or regexp capture that finds nothing gives "". Other kinds of capture give undefined.

@@ -46,7 +46,7 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
   const bounds: Bound[] = [];
   const add = (name: string, comparison: string, written: unknown, place: Place, isStrict = true): void => {
     const bound = numberOf(written);
-    if (bound === null) place.note("is not checked, because its bound is not a number");
+    if (bound === null) place.note("is not checked, because its bound is not a number; write it as one");
     else bounds.push({ name, comparison, bound, isStrict, at: place });
   };
   for (const [i, each] of listOf(thresholds).entries())
@@ -87,7 +87,10 @@ export function thresholdsOf(
       endpoint === null || endpoints.has(endpoint)
         ? (thresholdOf(bound, users) ?? custom?.thresholdOf(bound) ?? null)
         : null;
-    if (found === null) bound.at.note(`is not checked, because the plan has no metric like ${bound.name}`);
+    if (found === null)
+      bound.at.note(
+        `is not checked, because the plan has no metric like ${bound.name}; write a threshold in its place`,
+      );
     else {
       const [metric, threshold] = found;
       (thresholds[metric] ??= bound.at.gives([])).push(bound.isStrict ? threshold : { threshold, level: "warn" });

@@ -61,7 +61,8 @@ export class Place {
 
   /** Warns about each key of `map` that is not in `known`. */
   noteOthers(map: object, known: readonly string[]): void {
-    for (const key of Object.keys(map)) if (!known.includes(key)) this.below(key).note("has no effect");
+    for (const key of Object.keys(map))
+      if (!known.includes(key)) this.below(key).note("has no effect; check its spelling and its place, or remove it");
   }
 
   /** Records that `part` of the plan was converted from this place, so that plan errors can point to the line. */

@@ -181,7 +181,9 @@ function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   if (guessed !== null) at.note(`${path} was read as a spreadsheet writes it, which Artillery would not do`);
   else if (rows.length === 0) at.refuse(`${path} ${fault}`);
   else if (width > 1 && rows.some((row) => row.every((cell) => cell === "")))
-    at.note(`${path} has a row without any value, which users get as they do under Artillery`);
+    at.note(
+      `${path} has a row without any value, which users get as they do under Artillery; remove the empty row unless you want that`,
+    );
   return guessed ?? (rows.length === 0 ? null : rows);
 }
 
