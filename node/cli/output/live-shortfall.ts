@@ -18,7 +18,7 @@ const MIN_SECONDS_BEHIND = 2;
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_vus", "all VUs are busy, so iterations are dropped; raise maxVUs"],
   ["vus_elsewhere", "the free VUs are on other agents, so iterations are dropped; raise maxVUs or use fewer agents"],
-  ["no_connection", "the agents hold all the requests that they can, so iterations are dropped"],
+  ["no_connection", "the agents hold all the requests that they can, so iterations are dropped; see the run's log"],
 ]);
 
 export class LiveShortfall {
@@ -41,7 +41,7 @@ export class LiveShortfall {
     if (refusal !== undefined && (reason === "refused_target" || (isBehind && count === 0)))
       return `an agent's --allow-target does not cover ${refusal.target}`;
     if (!isBehind) return null;
-    if (summary.noQuorum) return "the agents cannot reach a majority of the swarm";
+    if (summary.noQuorum) return "the agents cannot reach a majority of the swarm; see loadswarm status";
     // What fell due without a quorum is dropped as late once the quorum is back.
     if (summary.durationSeconds - this.#noQuorumAtSeconds <= 2 * WINDOW_SECONDS)
       return "the agents could not reach a majority of the swarm";

@@ -30,7 +30,7 @@ const OF_THE_BROWSER =
   /^(?::|sec-|accept|content-|user-agent$|origin$|host$|cache-control$|pragma$|priority$|if-modified-since$)/;
 const HINT = "Save the requests in the network panel of a browser's developer tools as a HAR file.";
 
-const REMOVE = "remove the step unless that data may be changed";
+const REMOVE = "if that must not happen, remove the step";
 
 const pairs = v.nullish(
   v.array(v.object({ name: v.string(), value: v.nullish(v.string(), ""), fileName: v.nullish(v.string()) })),

@@ -11,7 +11,6 @@ import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
-import { explained } from "./hints.ts";
 import { MAX_MISSED_FRACTION, PLAN_LIMIT_REASONS } from "./missing-load.ts";
 import { attemptsOf, isHeldUpByTarget } from "./silence.ts";
 
@@ -62,10 +61,9 @@ export function loadChanges({ changes = [] }: Summary): string[] {
 /** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
 export function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
-  return [
-    ...baseline.notes,
-    ...(baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText)),
-  ];
+  const worse = baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText);
+  if (baseline.result === "none" && worse.length > 0) worse[0] += "; to fail such a run, give --max-worse";
+  return [...baseline.notes, ...worse];
 }
 
 export function overflow({ overflow }: Summary): string[] {
@@ -199,7 +197,7 @@ export function unreportedResults({ unreported = [] }: Summary): string[] {
     .slice(0, MAX_NAMED)
     .map(
       ({ agent, afterSeconds, maxSeconds }) =>
-        `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)} of the run`,
+        `up to ${duration(1000 * maxSeconds)} of ${agent}'s load, starting ${duration(1000 * afterSeconds)} into the run`,
     );
   const more = unreported.length > MAX_NAMED ? `, and those of ${unreported.length - MAX_NAMED} more` : "";
   return [
@@ -271,8 +269,10 @@ export function unsentRequests(summary: Summary): string[] {
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
   const total = attemptsOf(summary, count);
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
-  const kinds = unsent.map(({ kind }) => explained(kind)).join(" or ");
-  return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];
+  const kinds = unsent.map(({ kind }) => kind).join(" or ");
+  return [
+    `${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}, which the list of errors explains`,
+  ];
 }
 
 function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => boolean): number {
