@@ -3,7 +3,7 @@
 // The package `string-width` takes about 70 ms of CPU time to load. It also gives joiners no width, so a target's text
 // could make a line of any length.
 
-/** No line of the full text summary is wider than this. */
+/** The lines of the full text summary are wrapped at this width. */
 export const MAX_COLUMNS = 100;
 
 /** A line that ends with this marker is not wrapped. Text from `printable` never contains the marker. */

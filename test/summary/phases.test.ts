@@ -51,7 +51,12 @@ const CASES = [
     111,
     /unique rows of users ran out/,
   ],
-  ["an agent that was not ready", { unready: [{ agent: "pod-7", reason: "no secret" }] }, 0, /agent pod-7 sent no load for a time: no secret/],
+  [
+    "an agent that was not ready",
+    { unready: [{ agent: "pod-7", reason: "no secret" }] },
+    0,
+    /agent pod-7 sent no load for a time: no secret/,
+  ],
   ["failed scrapes", { observed: { scrapes: 9, failed: 2, error: "status 404" } }, 0, /2 of 9 scrapes .* status 404/],
   [
     "a failed setup",
