@@ -21,6 +21,13 @@ const MAX_NARROW_RISE = DOUBLING;
 
 const MEDIAN = "http_req_duration med";
 
+const FEW_RUNS =
+  `it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance; until you have that many earlier runs, ` +
+  "the comparison is rough";
+
+const driftNote = (drift: Regression): string =>
+  `over several runs that each passed, ${changeText(drift)}; \`loadswarm compare\` with those runs shows when`;
+
 /** Compares a run with the comparable runs in `named`. `maxWorse` is in percent, and if null the run cannot fail. */
 export function judge(summary: Summary, named: readonly Summary[], maxWorse: number | null): Baseline {
   const baselines = named.filter((one) => whyUnlike(one, summary) === null);
@@ -92,16 +99,10 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const [doubt] = worse.length > 0 ? [] : listed(suspected);
   if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
   if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
-  if (levels.drift !== undefined)
-    notes.push(
-      `over several runs that each passed, ${changeText(levels.drift[0]!)}; \`loadswarm compare\` with those runs shows when`,
-    );
+  if (levels.drift !== undefined) notes.push(driftNote(levels.drift[0]!));
   if (runs.length > 0) notes.push(...notesOnSteps(summary, changes), ...notesOnWarmUp(summary, runs));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
-  if (runs.length > 0 && areFew)
-    notes.push(
-      `it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance; until you have that many earlier runs, the comparison is rough`,
-    );
+  if (runs.length > 0 && areFew) notes.push(FEW_RUNS);
   return {
     result: maxWorse === null ? "none" : result,
     runs: runs.map(({ run }) => run),
