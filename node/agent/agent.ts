@@ -49,7 +49,6 @@ import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
-import { OwnScript } from "./own-script.ts";
 import { PendingLoad } from "./pending-load.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import type { PhaseWait } from "./phase-wait.ts";
@@ -142,7 +141,6 @@ export class Agent {
   readonly #guard: TargetGuard;
   readonly #config: CheckedConfig;
   readonly #stateFile: StateFile | null;
-  #ownScript: OwnScript | null = null;
   #support: RunSupport | null = null;
   #loadingSupport: Promise<RunSupport> | null = null;
   #history: History | null = null;
@@ -232,7 +230,7 @@ export class Agent {
       machine
         .memberShares()
         .filter(({ member }) => member.id !== this.member)
-        .map(({ member }) => ({ id: member.id, name: member.name || member.id, level: machine.levelOf(member.id) }));
+        .map(({ member }) => ({ id: member.id, name: member.name || member.id }));
     const hasLeft = (id: MemberId) => machine.members.get(id)?.state === "left";
     const peer = (id: MemberId) => (this.#shell.isMember(id) && !hasLeft(id) ? machine.members.get(id) : undefined);
     return new PendingLoad({ agent: this, name, planAtStart, network: this.#network.stops, others, peer, hasLeft });
@@ -244,8 +242,7 @@ export class Agent {
    */
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
     const log = createLog(config.logLevel, config.name, config.node);
-    const ownScript = OwnScript.of(config.planAtStart, log);
-    const operators = operatorsOf(config, ownScript, log);
+    const operators = operatorsOf(config, log);
     if (config.workersWarning !== null) log.warn(config.workersWarning);
     allowTimestamps(config.usesTimestamps);
     if (config.listen === null) {
@@ -267,7 +264,6 @@ export class Agent {
     const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
     const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
-    agent.#ownScript = ownScript;
     const services = [agent.samples, agent.messages, agent.#values, agent.#pending];
     await Promise.all([agent.support(), agent.#loadHistory(), ...services.map((one) => one.serve())]).catch(
       async (cause: unknown) => {
@@ -340,7 +336,7 @@ export class Agent {
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
     const joins = permit === null && isJoinKey(key);
-    const active = runToJoin(this.#shell.machine.runs.active(nowMs), request, parsed.document);
+    const active = runToJoin(this.#shell.machine.runs.active(nowMs), request);
     if (active !== undefined) return { ok: true, run: active, created: false, warnings };
     const reply = await this.#shell.request({
       kind: "publish",
@@ -409,7 +405,6 @@ export class Agent {
         log: this.log,
         nowMs: () => this.#clock.nowMs(),
         released: (run) => this.#released(run),
-        ownCodeFor: (run) => this.#ownScript?.codeFor(run, this.#shell.machine.runs, this.#clock.nowMs()) ?? null,
       });
       await this.#support.start();
       return this.#support;
@@ -548,11 +543,6 @@ export class Agent {
   /** The last stop of all runs that came while the plan of `--publish` had no run. */
   get stopOfOwnPlan(): StopOptions | undefined {
     return this.#pending.stopOfOwnPlan;
-  }
-
-  /** The id of the run that the script of `--publish` has in this swarm, whichever release has published it. */
-  get runOfOwnScript(): string | undefined {
-    return this.#ownScript?.runIn(this.#shell.machine.runs, this.#clock.nowMs())?.spec.id;
   }
 
   /**
@@ -827,18 +817,6 @@ export class Agent {
       );
     else this.log.info(event, event.type);
     for (const listener of this.#listeners) listener(event);
-    // The core would only queue a stop now, and the next event would order it again.
-    if (this.#ownScript !== null) queueMicrotask(() => this.#stopDuplicatesOf(this.#ownScript!));
-  }
-
-  #stopDuplicatesOf(script: OwnScript): void {
-    for (const run of script.duplicatesIn(this.#shell.machine.runs, this.#clock.nowMs())) {
-      this.log.warn(
-        { run },
-        "an agent of release 0.7 has published the script of --publish again; that run is stopped",
-      );
-      this.#shell.request({ kind: "stop", run }).catch((err: unknown) => this.log.error({ run, err }, "a stop failed"));
-    }
   }
 
   /** Warns if the plan has more VUs than the members can hold. Skips the check while `minAgents` is not yet reached. */

@@ -2,7 +2,6 @@
 // No record of the swarm describes such load, so the agent that gets the stop passes it to every member.
 
 import * as v from "valibot";
-import { LEVEL_OF_0_8 } from "../core/view/levels.ts";
 import type { CallNetwork, Reachable } from "../mesh/network.ts";
 import { CallTree } from "./call-tree.ts";
 import { readPlan } from "./read-plan.ts";
@@ -32,7 +31,6 @@ type Response = v.InferOutput<typeof RESPONSE>;
 interface Member {
   readonly id: string;
   readonly name: string;
-  readonly level: number;
 }
 
 export interface PendingLoadOptions {
@@ -77,7 +75,7 @@ export class PendingLoad {
 
   async stop(options: StopOptions): Promise<Pick<Stopped, "stopped" | "unreached">> {
     const { agent, name, others, hasLeft } = this.#options;
-    const asked = others().filter(({ level }) => level >= LEVEL_OF_0_8);
+    const asked = others();
     const ids = asked.map(({ id }) => id);
     const request = { options, runs: [...this.#knownRuns()], records: false };
     const neededMs = Math.max(MIN_CONFIRM_MS, CONFIRM_PER_MEMBER_MS * ids.length) * agent.slowdown();

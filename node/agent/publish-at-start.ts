@@ -35,7 +35,7 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
-  agent: Pick<Agent, "member" | "members" | "publish" | "log" | "stopOfOwnPlan" | "runOfOwnScript"> & Stopper,
+  agent: Pick<Agent, "member" | "members" | "publish" | "log" | "stopOfOwnPlan"> & Stopper,
   own: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
@@ -70,7 +70,6 @@ export async function publishAtStart(
     while (!agent.stopOfOwnPlan && !shouldPublish()) await sleep(POLL_MS, null, { signal });
     // The members that have joined meanwhile have histories too.
     if ((await wasStopped(agent, own)) || agent.stopOfOwnPlan) return keepStopped(agent, own, signal);
-    if (agent.runOfOwnScript !== undefined) return agent.runOfOwnScript;
     try {
       published = await agent.publish(document, keyAtStart(document));
     } catch (error) {
@@ -93,7 +92,7 @@ export async function publishAtStart(
   return run;
 }
 
-/** Stops the run if a member publishes it that has not seen the stop, or is of an earlier release. */
+/** Stops the run if a member publishes it that has not seen the stop. */
 async function keepStopped(
   agent: Pick<Agent, "log" | "stopOfOwnPlan"> & Stopper,
   own: PlanAtStart,

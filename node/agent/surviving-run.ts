@@ -1,25 +1,15 @@
 // Finds the run that a publication joins: an active one of its plan, or the survivor of two published at once.
 
-import { isJoinKey } from "../common/join-key.ts";
 import type { RunRecord } from "../core/records.ts";
 import type { Runs } from "../core/runs/runs.ts";
-import { differInHavingZone } from "../plan/own-files.ts";
 import type { PublishRequest } from "./permission.ts";
 
-/** Returns the active run of the same plan, where the core would not find it because its id says nothing of that. */
+/** Returns the active run of the same signed plan. The core would not find it, because each permit gives a run another id. */
 export function runToJoin(
   active: readonly RunRecord[],
-  request: PublishRequest,
-  document: string,
+  { planHash, key, permit }: PublishRequest,
 ): RunRecord | undefined {
-  const { plan, planHash, key, permit } = request;
-  if (key !== null && (permit !== null || !isJoinKey(key))) return undefined;
-  return active.find(({ spec }) => {
-    // Each permit (an operator's signature) would create a separate run.
-    if (spec.planHash === planHash) return permit !== null;
-    // A command sends no time zone if it is of release 0.7, or meets an agent of that release.
-    return spec.plan.name === plan.name && differInHavingZone(spec.document, document);
-  });
+  return key === null && permit !== null ? active.find(({ spec }) => spec.planHash === planHash) : undefined;
 }
 
 /**

@@ -40,7 +40,7 @@ export interface MembersResponse {
   readonly quorum: boolean;
   readonly view: unknown;
   readonly members: readonly MemberView[];
-  /** The time zone of the agent that has responded. Agents of release 0.7 state none. */
+  /** The time zone of the agent that has responded. */
   readonly timeZone?: string;
 }
 

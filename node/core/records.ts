@@ -58,7 +58,7 @@ export interface RunSpec {
   readonly notAfterMs: number;
   /** An operator's signed permit for the run. The core only carries it, and node/wire checks it where it is required. */
   readonly permit?: string;
-  /** Only agents of at least this protocol level take part. As an exception, it may fall while the run waits for agents. */
+  /** Only agents of at least this protocol level take part. */
   readonly level?: number;
 }
 

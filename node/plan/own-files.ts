@@ -34,11 +34,3 @@ export function unpacked(bytes: Buffer, maxFiles: number): Files {
     return [name, bytes.subarray(at - size, at)];
   });
 }
-
-/** Returns true if two canonical documents are equal, except that only one of them has a time zone. */
-export function differInHavingZone(a: string, b: string): boolean {
-  const [first, second] = [JSON.parse(a), JSON.parse(b)];
-  if ((first.files?.[TIME_ZONE] === undefined) === (second.files?.[TIME_ZONE] === undefined)) return false;
-  for (const { files } of [first, second]) delete files?.[TIME_ZONE];
-  return JSON.stringify(first) === JSON.stringify(second);
-}

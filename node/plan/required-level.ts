@@ -1,12 +1,12 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
-import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START } from "./own-files.ts";
+import { PYTHON_PACKAGES_AT_START } from "./own-files.ts";
 import { hasFollowers } from "./schedule/sequence.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
-export const MIN_PROTOCOL_LEVEL = 6;
+export const MIN_PROTOCOL_LEVEL = 7;
 
 /** A plan feature that needs agents with at least the protocol version `level`. Older agents cannot run it correctly. */
 export interface Feature {
@@ -18,14 +18,6 @@ export interface Feature {
 
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
-  { name: "packages for Node or loadswarm/script", level: 7, isUsedBy: usesPackages },
-  { name: "a warm-up", level: 7, isUsedBy: (plan) => plan.warmUpMs !== undefined },
-  {
-    name: "Python packages of the user",
-    level: 7,
-    isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES)),
-  },
-  { name: "a limit or a CSV reader of locust-plugins", level: 7, isUsedBy: (plan) => plan.hasPluginTotals === true },
   { name: "fetch or packages that send HTTP", level: 8, isUsedBy: (plan) => "packagesSendHttp" in k6OptionsOf(plan) },
   {
     name: "hosts, blockHostnames or blacklistIPs beside packages or extensions",

@@ -22,8 +22,6 @@ export interface Traits {
   readonly hasMessages?: boolean;
   /** The test's processes become ready only after that CLI process has responded to them. */
   readonly waitsForCommand?: boolean;
-  /** The agents must divide the limits or the rows of a plug-in among themselves. */
-  readonly hasPluginTotals?: boolean;
   /** Folders of the test go on Java's class path. */
   readonly hasClassFolders?: true;
   /** Once most agents are ready, the run waits this long for the others, instead of `STRAGGLER_MS`. */

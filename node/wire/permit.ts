@@ -15,6 +15,7 @@ import { orElse } from "../common/or-else.ts";
 import type { RunRecord, RunSpec } from "../core/records.ts";
 import { keyedId } from "../core/runs/runs.ts";
 import { withScaling } from "../core/runs/scale-factors.ts";
+import type { BlobRef } from "../plan/types.ts";
 
 /** The fields that an operator signs in a permit. */
 export interface Permission {
@@ -36,11 +37,6 @@ const OPERATOR = /^ed25519:([\w-]{43})$/;
 const MAX_CACHED_PERMITS = 1000;
 /** The maximum number of refused runs that are logged. Later ones are only counted. */
 const MAX_LOGGED_RUNS = 100;
-/**
- * An agent accepts this many unsigned runs that resemble its own script. An upgrade needs one or two. A peer can make any
- * number by changing the code, and those would be forwarded and take the place of signed runs.
- */
-const MAX_RESEMBLING_RUNS = 4;
 
 /**
  * Returns the swarm's name in permits, a hash that does not reveal the swarm key. A swarm without a key runs on one
@@ -87,8 +83,8 @@ type Wanted = Pick<RunSpec, "id" | "plan" | "planHash" | "notAfterMs" | "permit"
 
 /** Identifies the plan in the agent's own configuration, which needs no permit, by its plan hash and key hash. */
 export interface OwnPlan extends Pick<Permission, "planHash" | "keyHash"> {
-  /** Recognises the plan in a peer's run whose script another release has compiled. That code is never executed. */
-  readonly ownScript?: { resembles(spec: RunSpec): boolean } | null;
+  /** Returns null unless a peer's run is that plan with a script that another release has compiled. That code never runs. */
+  codeFor?(spec: RunSpec): BlobRef | null;
 }
 
 /** Checks runs against the operators whose permits this agent accepts. Without operators, every run is permitted. */
@@ -100,7 +96,6 @@ export class Operators {
   readonly #own: OwnPlan | null;
   readonly #onRefused: (run: string, why: string) => void;
   readonly #verified = new Set<string>();
-  readonly #resembling = new Set<string>();
   readonly #logged = new Set<string>();
 
   constructor(
@@ -161,15 +156,9 @@ export class Operators {
   /** Returns true if a run received from a peer is permitted. A refusal is counted and reported. */
   permits(spec: RunSpec): boolean {
     const why = this.refusalOf(spec);
-    if (why === null || this.#admitsAsOwnScript(spec)) return true;
+    if (why === null || (spec.permit === undefined && this.#own?.codeFor?.(spec))) return true;
     this.refuse(spec.id, why);
     return false;
-  }
-
-  #admitsAsOwnScript(spec: RunSpec): boolean {
-    if (spec.permit !== undefined || !this.#own?.ownScript?.resembles(spec)) return false;
-    if (this.#resembling.size < MAX_RESEMBLING_RUNS) this.#resembling.add(spec.id);
-    return this.#resembling.has(spec.id);
   }
 
   /** Counts a refused run from a peer, and reports the reason once per run. */

@@ -15,7 +15,7 @@ const OWN = parsePlan(JSON.stringify({ name: "p", target: "http://127.0.0.1:9", 
 function swarmOf(...plans) {
   const members = plans.map((planAtStart, id) => {
     const states = new Map([["first", "aborted"]]);
-    const member = { id: String(id), name: `agent-${id}`, level: 7, called: new Set(), states, slowdown: 10 };
+    const member = { id: String(id), name: `agent-${id}`, called: new Set(), states, slowdown: 10 };
     const agent = {
       member: member.id,
       slowdown: () => member.slowdown,
@@ -77,12 +77,11 @@ it("a stop names the member that could not record it, because a later member wou
   assert.deepEqual(await asked.pending.stop({}), { stopped: [], unreached: [holder.name] });
 });
 
-it("a stop names a member that does not confirm it, unless that is too old to be asked", async () => {
+it("a stop names a member that does not confirm it", async () => {
   const [asked, ...others] = swarmOf(null, null, null);
   asked.slowdown = 0.001;
-  others[0].level = 6;
   for (const other of others) other.respond = async () => Buffer.from("{}");
-  assert.deepEqual((await asked.pending.stop({})).unreached, ["agent-2"]);
+  assert.deepEqual((await asked.pending.stop({})).unreached, ["agent-1", "agent-2"]);
 });
 
 it("a stop that reaches a member late ends no search that began after it", async () => {

@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { fullSummary } from "../summary/summaries.ts";
 
 export interface Received {
@@ -101,5 +102,14 @@ export class FakeAgent {
 }
 
 function memberOf(peer: FakeAgent, i: number): object {
-  return { id: `m${i}`, name: `agent-${i}`, zone: "", state: "alive", weight: 1, share: 0.5, api: peer.url };
+  return {
+    id: `m${i}`,
+    name: `agent-${i}`,
+    zone: "",
+    state: "alive",
+    weight: 1,
+    share: 0.5,
+    api: peer.url,
+    protocolLevel: PROTOCOL_LEVEL,
+  };
 }

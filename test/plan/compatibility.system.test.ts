@@ -10,13 +10,12 @@ import { forSeeds } from "../support/random.ts";
 import {
   hasReleasedCommit,
   importReleasedParser,
-  COMMIT_OF_0_7,
   OLDER_COMMITS,
   RELEASED_COMMIT,
 } from "../support/released-version.ts";
 import { plan } from "./plan-text.ts";
 
-for (const commit of [...OLDER_COMMITS, COMMIT_OF_0_7, RELEASED_COMMIT])
+for (const commit of [...OLDER_COMMITS, RELEASED_COMMIT])
   describe(`the parser of release ${commit.slice(0, 8)}`, { skip: !hasReleasedCommit(commit) }, () => {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-compatibility-"));
     let released;

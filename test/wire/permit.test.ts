@@ -52,22 +52,15 @@ describe("a run that an operator permits", () => {
     assert.equal(same.refused, 0);
   });
 
-  it("is needed unless a peer's run resembles the agent's own script and claims no permit", () => {
-    const ownScript = { resembles: ({ id }) => id === spec().id };
-    const strict = new Operators([ours.operator], SWARM, { planHash: "other", keyHash: "other", ownScript });
+  it("is needed unless a peer's run is that of the agent's own script and claims no permit", () => {
+    const codeFor = ({ id }) => (id === spec().id ? { sha256: "own" } : null);
+    const strict = new Operators([ours.operator], SWARM, { planHash: "other", keyHash: "other", codeFor });
     const runs = [without(spec()), without(spec({ id: "another" })), spec({ permit: "1.x" })];
     assert.deepEqual(
       runs.map((run) => strict.permits(run)),
       [true, false, false],
     );
     assert.match(strict.refusalOf(runs[0]), /no operator has signed/, "a client may not publish it");
-  });
-
-  it("is needed once a peer has sent four runs that resemble that script", () => {
-    const own = { planHash: "other", keyHash: "other", ownScript: { resembles: () => true } };
-    const strict = new Operators([ours.operator], SWARM, own);
-    const permitted = [..."abcdefa"].filter((id) => strict.permits(without(spec({ id }))));
-    assert.deepEqual([permitted.join(""), strict.refused, strict.permits(spec())], ["abcda", 2, true]);
   });
 
   const refused: readonly [string, RunSpec, RegExp][] = [

@@ -13,6 +13,7 @@ import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
 import { observe } from "../observe/observer.ts";
+import { ownCodeOf } from "../own-script.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
@@ -22,7 +23,6 @@ import { SetupResults } from "./setup-results.ts";
 export interface SupportOptions extends Omit<RunWorkOptions, "preparations" | "setupResults"> {
   readonly config: CheckedConfig;
   readonly network: Network;
-  ownCodeFor(run: string): BlobRef | null;
 }
 
 export class RunSupport {
@@ -51,6 +51,7 @@ export class RunSupport {
       dataOf: (run) => machine.runs.get(run)?.control.setup?.result?.data ?? null,
       newestOf: (run) => setupDataOf(machine.runs.get(run)?.control ?? {}),
     });
+    const ownCodeFor = ownCodeOf(config.planAtStart);
     this.preparations = new Preparations({
       setupResults: this.setupResults,
       store: this.store,
@@ -61,7 +62,10 @@ export class RunSupport {
       zone: config.zone,
       log,
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
-      ownCodeFor: options.ownCodeFor,
+      ownCodeFor: (id) => {
+        const run = shell.machine.runs.get(id);
+        return run === undefined ? null : ownCodeFor(run.spec);
+      },
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });
     this.work = new RunWork({ ...options, preparations: this.preparations, setupResults: this.setupResults });

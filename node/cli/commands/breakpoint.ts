@@ -2,7 +2,6 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchRuns } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -105,18 +104,11 @@ async function withGenerator(
   const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   let after: string | undefined;
-  // Agents of 0.7 ignore `after`, so only the state of the last step can show a stop there.
-  const wasStopped = async (): Promise<boolean> =>
-    after !== undefined && (await fetchRuns(client)).some(({ run, state }) => run === after && state === "stopped");
   return use(async (document) => {
-    if (await wasStopped()) return null;
     const plan = { ...loaded, ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator, after }, io);
-    const source = bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
-    // A stop may have come while the step was being published.
-    if (await wasStopped()) await source.stop();
     after = response.run;
-    return source;
+    return bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
   });
 }
 

@@ -23,29 +23,21 @@ export interface Additions {
   readonly needsZone: boolean;
 }
 
-export interface Receiver {
-  /** True if the agent is of release 0.7, which cannot list what it has installed. */
-  readonly isOld: boolean;
-  /** True if any member is of 0.7. The plan then has no time zone, so that a command of 0.7 finds its run. */
-  readonly hasOldMember: boolean;
-  readonly timeZone: string | undefined;
-}
-
 export async function withAdditions(
   caller: Caller,
   loaded: LoadedPlan,
-  agent: Receiver,
+  zoneOfAgent: string | undefined,
   env: Io["env"],
   onWarning: (text: string) => void,
 ): Promise<Additions> {
-  const complete = await withInstalled(caller, loaded, agent.isOld, onWarning);
+  const complete = await withInstalled(caller, loaded, onWarning);
   const trusted = withAuthorities(complete, env);
-  const zoned = withTimeZone(trusted, env, agent.timeZone);
+  const zoned = withTimeZone(trusted, env, zoneOfAgent);
   return {
-    plan: agent.hasOldMember ? trusted : zoned,
+    plan: zoned,
     plain: complete.blobs.size > loaded.blobs.size ? complete : loaded,
     hasAuthorities: trusted !== complete,
-    needsZone: zoned !== trusted && timeZoneOf(env) !== agent.timeZone,
+    needsZone: zoned !== trusted && timeZoneOf(env) !== zoneOfAgent,
   };
 }
 
@@ -62,16 +54,14 @@ export async function listInstalled(caller: Caller, { program }: LoadedPlan["pla
 async function withInstalled(
   caller: Caller,
   loaded: LoadedPlan,
-  isOld: boolean,
   onWarning: (text: string) => void,
 ): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
-  if (isOld) return loaded.withInstalled(loaded, null, onWarning);
   try {
     return await loaded.withInstalled(loaded, await listInstalled(caller, loaded.plan), onWarning);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
-    // An agent that has the route but not the program refuses the plan next, and says more.
-    return error.status === 404 ? loaded.withInstalled(loaded, null, onWarning) : loaded;
+    // An agent that lacks the program refuses the plan next, and says more.
+    return loaded;
   }
 }

@@ -4,7 +4,6 @@ import { needsUpgrade } from "../../agent/refusals.ts";
 import { type Call, type Caller, fetchMembers, SilenceError, unlessRefused } from "../../client/client.ts";
 import { type FailoverClient, SlowError } from "../../client/failover.ts";
 import type { Io } from "../../common/io.ts";
-import { LEVEL_OF_0_8 } from "../../core/view/levels.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { requiredLevel } from "../../plan/required-level.ts";
 import { warnAboutVus } from "../vu-warning.ts";
@@ -30,33 +29,24 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const warnOnce = (text: string): void => (given.after === undefined ? warn(text, io) : undefined);
   const asked = swarm?.members.find(({ id }) => id === swarm.self);
   if (asked !== undefined) checkLevel(given, asked);
-  // An older agent lacks the routes that say what it has. The client would take that for a fault, and try all agents.
-  const isOld = asked !== undefined && isOf07(asked);
-  const agent = { isOld, hasOldMember: swarm?.members.some(isOf07) === true, timeZone: swarm?.timeZone };
-  const { plan, plain, hasAuthorities, needsZone } = await withAdditions(caller, given.plan, agent, io.env, warnOnce);
+  const additions = await withAdditions(caller, given.plan, swarm?.timeZone, io.env, warnOnce);
+  const { plan, plain, hasAuthorities, needsZone } = additions;
   try {
-    const published = await sendPlan(client, caller, { ...given, plan }, isOld, io);
-    if (needsZone && agent.hasOldMember)
-      warnOnce("the test runs in the agents' own time zone, because the swarm has an agent of release 0.7");
-    return published;
+    return await sendPlan(client, caller, { ...given, plan }, io);
   } catch (error) {
     if (plan === plain || !(error instanceof PlanError)) throw error;
   }
-  const published = await sendPlan(client, caller, { ...given, plan: plain }, isOld, io);
+  const published = await sendPlan(client, caller, { ...given, plan: plain }, io);
   if (hasAuthorities)
     warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
   if (needsZone) warn("the swarm takes this test only in the agents' own time zone", io);
   return published;
 }
 
-function isOf07({ protocolLevel = 0 }: Member): boolean {
-  return protocolLevel < LEVEL_OF_0_8;
-}
-
 /** An agent checks its peers' levels, but cannot know that it lacks a feature itself. @throws PlanError */
 function checkLevel({ file, plan }: Publication, { name, protocolLevel = 0 }: Member): void {
   const { level, features } = requiredLevel(plan.plan);
-  if (features.length > 0 && protocolLevel < level)
+  if (protocolLevel < level)
     throw new PlanError(file, [needsUpgrade(features, [name])], undefined, { hint: "Nothing was started." });
 }
 

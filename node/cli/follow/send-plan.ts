@@ -38,12 +38,11 @@ export async function sendPlan(
   client: FailoverClient,
   caller: Caller,
   publication: Publication,
-  isOld: boolean,
   io: Io,
 ): Promise<Published> {
   const { plan, key } = publication;
   const operator = publication.operator ?? (await client.operatorKey());
-  await uploadFiles(caller, plan, isOld);
+  await uploadFiles(caller, plan);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // List the runs first, to tell later whether we created the run. The response's `created` is not enough, because it
   // is also false for our own run if the response to an earlier attempt was lost.

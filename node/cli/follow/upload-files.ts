@@ -7,13 +7,12 @@ import { INSTALLED } from "../../plan/own-files.ts";
 /** Smaller files are uploaded about as fast as the agent can say that it has them, unless they are many packages. */
 const MIN_ASKED_BYTES = 256 * 1024;
 
-/** `isOld` is true for an agent that cannot say which files it lacks. */
-export async function uploadFiles(caller: Caller, { plan, blobs }: LoadedPlan, isOld: boolean): Promise<void> {
+export async function uploadFiles(caller: Caller, { plan, blobs }: LoadedPlan): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
   const totalBytes = blobs.values().reduce((sum, { length }) => sum + length, 0);
   const asks =
     totalBytes >= MIN_ASKED_BYTES || Object.keys(plan.files ?? {}).some((name) => name.startsWith(INSTALLED));
-  const missing = asks && !isOld ? await missingOf(caller, blobs) : null;
+  const missing = asks ? await missingOf(caller, blobs) : null;
   for (const [sha256, body] of blobs) {
     if (missing?.includes(sha256) === false) continue;
     const path = `/api/v1/blobs/${sha256}`;

@@ -1,9 +1,8 @@
 // Creates runs, gives them a start time, changes their rate and stops them.
 
-import { requiredLevel } from "../../plan/required-level.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
-import { PLACEMENT_LEVEL, planAtLevel } from "../../plan/schedule/vu-placement.ts";
+import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
 import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
@@ -12,16 +11,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { LineageId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
-import {
-  amended,
-  atLevel,
-  endAtMs,
-  firstControl,
-  isActive,
-  isDraining,
-  notAfterOf,
-  withdrawn,
-} from "../runs/run-record.ts";
+import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
 import { tooOldIn } from "../view/levels.ts";
@@ -53,7 +43,7 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
-    const { plan, document, planHash, keyHash, permit } = input;
+    const { plan, document, planHash, keyHash, permit, level } = input;
     // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
@@ -68,7 +58,6 @@ export class Publisher {
     // A plan that waits for more agents also waits for their zones.
     const zones = this.#membership.agreement.view.size < plan.start.minAgents ? [] : this.#missingZones(plan);
     if (zones.length > 0) return { kind: "missingZones", zones };
-    const level = this.#levelOf(input);
     const record: RunRecord = {
       spec: {
         id,
@@ -93,16 +82,6 @@ export class Publisher {
           : firstControl(this.#membership.self, null, null),
     };
     return { kind: "published", run: record, created: true };
-  }
-
-  /**
-   * Raises a run's protocol level if its VUs are then divided better. That excludes agents of the previous
-   * release, so it happens only if the swarm has none. `decide` undoes it if one joins while the run waits for agents.
-   */
-  #levelOf({ plan, level }: Pick<RunSpec, "plan" | "level">): number | undefined {
-    const isRaised =
-      gainsFromPlacement(plan) && tooOldIn(this.#membership.agreement.view, { level: PLACEMENT_LEVEL }).length === 0;
-    return isRaised ? Math.max(level ?? 0, PLACEMENT_LEVEL) : level;
   }
 
   /**
@@ -172,18 +151,9 @@ export class Publisher {
     if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
       if (agreement.ableMembers(run.spec)[0]?.id !== this.#membership.self) return [];
-      const spec = this.#loweredSpecOf(run);
-      if (spec !== null) return [this.amend({ ...run, spec }, {}, nowMs)];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.amend(run, change, nowMs)];
     });
-  }
-
-  /** Returns the spec of a waiting run at a lower level, if a member is too old for the raised one. */
-  #loweredSpecOf({ spec, control }: RunRecord): RunSpec | null {
-    if (control.lineage !== null || spec.level !== PLACEMENT_LEVEL || !gainsFromPlacement(spec.plan)) return null;
-    const level = this.#levelOf({ plan: spec.plan, level: requiredLevel(spec.plan).level })!;
-    return level < spec.level ? atLevel(spec, level) : null;
   }
 
   #changeOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {
@@ -253,8 +223,4 @@ export class Publisher {
       staying.map(({ zone }) => zone),
     );
   }
-}
-
-function gainsFromPlacement(plan: Plan): boolean {
-  return planAtLevel(plan, PLACEMENT_LEVEL) !== planAtLevel(plan);
 }

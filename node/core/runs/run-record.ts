@@ -207,15 +207,11 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   return a.author <= b.author ? a : b;
 }
 
-/** Merges the specs of two versions of a run. Its level may change while it waits, so that follows the winning control. */
+/** Merges the specs of two versions of a run. Release 0.8 may give it another level, so that follows the winning control. */
 export function mergeSpecsOf(a: RunRecord, b: RunRecord): RunSpec {
   const spec = mergeSpec(a.spec, b.spec);
   const { level = 0 } = (comesBefore(a.control, b.control) ? a : b).spec;
-  return level === (spec.level ?? 0) ? spec : atLevel(spec, level);
-}
-
-export function atLevel(spec: RunSpec, level: number): RunSpec {
-  return { ...spec, level, plan: planAtLevel(spec.plan, level) };
+  return level === (spec.level ?? 0) ? spec : { ...spec, level, plan: planAtLevel(spec.plan, level) };
 }
 
 /** Returns the next version of a run, in which `author` has made `change`. */

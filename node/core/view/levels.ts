@@ -9,11 +9,6 @@ import type { AgreedView } from "./view.ts";
 
 /** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
 export const PROTOCOL_LEVEL = 8;
-/**
- * The level of release 0.8. From it on, an agent lists the files, plug-ins and packages that it has, runs a test in its
- * user's time zone, and stops the load that has no run yet.
- */
-export const LEVEL_OF_0_8 = 7;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;

@@ -44,12 +44,12 @@ export interface LoadedPlan {
   /** The top-level modules that the test's code imports from the packages of this machine's Python. */
   readonly imports?: readonly string[];
   /**
-   * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is null if
-   * they are too old to say, and empty if they have only the tool itself. `maxBytes` replaces the limit of a run.
+   * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is
+   * empty if they have only the tool itself. `maxBytes` replaces the limit of a run.
    */
   withInstalled?(
     loaded: LoadedPlan,
-    ofAgents: Installed | null,
+    ofAgents: Installed,
     warn: (text: string) => void,
     maxBytes?: number,
   ): Promise<LoadedPlan>;

@@ -9,7 +9,10 @@ import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 import { firstPlaceInZones } from "./zone-stripes.ts";
 
-/** Agents below this protocol level place each scenario by itself, and give every thread a VU of a plan's `maxVUs`. */
+/**
+ * A run below this protocol level places each scenario by itself, and gives every thread a VU of a plan's `maxVUs`.
+ * Agents of 0.8 still publish such runs, and all agents must divide a run in the same way.
+ */
 export const PLACEMENT_LEVEL = 7;
 
 const placedPlans = new WeakMap<Plan, Plan>();

@@ -22,7 +22,3 @@ it("a search pauses as a scheduled run, which names the step before it", async (
     [{ delay: "50ms" }, "r1"],
   ]);
 });
-
-it("a search publishes no further step once its last one is listed as stopped", async (t) => {
-  assert.equal((await search(t, { listed: { state: "stopped" } })).length, 1);
-});

@@ -13,7 +13,7 @@ import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
 import { uploadFiles } from "../../../node/cli/follow/upload-files.ts";
 import { FailoverClient } from "../../../node/client/failover.ts";
 import { load } from "../../../node/loader/load.ts";
-import { AUTHORITIES, PYTHON_PACKAGES, TIME_ZONE } from "../../../node/plan/own-files.ts";
+import { AUTHORITIES, PYTHON_PACKAGES } from "../../../node/plan/own-files.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -60,64 +60,23 @@ it("a test that the swarm knows by its hash is published again without this mach
   assert.match(err, /only without the certificate authorities/);
 });
 
-it("an agent of release 0.7 among newer ones is not asked what it has installed, or which files it has", async (t) => {
-  const [self] = served.agent.members();
-  t.mock.method(served.agent, "members", () => [
-    { ...self, protocolLevel: 6 },
-    { ...self, id: "newer" },
-  ]);
-  const client = new FailoverClient([served.apiUrl]);
-  const calls = t.mock.method(client, "call");
-  const scenario = "{ executor: shared-iterations, vus: 1, iterations: 1, flow: [{ get: / }] }";
-  const loaded = await load(
-    write("old.yml", `{ name: p, target: "http://127.0.0.1:9", scenarios: { s: ${scenario} } }`),
-    {},
-    { env: {} },
-  );
-  const withInstalled = t.mock.fn(async (plan) => plan);
-  const large = Buffer.alloc(2 ** 20);
-  const blobs = new Map([[hash("sha256", large), large]]);
-  await publishPlan(
-    client,
-    { file: "old.yml", plan: { ...loaded, blobs, withInstalled }, key: null, operator: null },
-    new FakeIo(),
-  );
-  const listings = calls.mock.calls.filter(({ arguments: [{ path }] }) => /\/programs\/|\/missing$/.test(path));
-  assert.deepEqual([listings, withInstalled.mock.calls[0].arguments[1]], [[], null]);
-});
-
-it("an agent of release 0.7 is not given a script with packages, which it would accept", async (t) => {
-  const [self] = served.agent.members();
-  t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel: 6 }]);
-  const publish = t.mock.method(served.agent, "publish");
-  const script = write(
-    "calls.js",
-    'import { measure } from "loadswarm/script"; export default () => measure("a", () => {});',
-  );
-  const { code, err } = await runCli(["publish", script, "--to", served.apiUrl]);
-  assert.match(err, /too old for this plan, which uses packages.*upgrade old .*Nothing was started/s);
-  assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
-});
-
-it("a script gets no time zone beside an agent of release 0.7, and its run is joined after the upgrade", async (t) => {
-  const [self] = served.agent.members();
-  const members = t.mock.method(served.agent, "members", () => [self, { ...self, id: "old", protocolLevel: 6 }]);
-  const publish = t.mock.method(served.agent, "publish");
-  const source =
-    'import { sleep } from "k6"; export const options = { duration: "5m" }; export default () => sleep(1);';
-  const args = ["publish", write("zone.js", source), "--to", served.apiUrl, "--detach"];
-  const inChatham = () => runCli(args, new FakeIo({ TZ: "Pacific/Chatham" }));
-  assert.match((await inChatham()).err, /runs in the agents' own time zone/);
-  members.mock.restore();
-  await inChatham();
-  const [first, second] = await Promise.all(publish.mock.calls.map(({ result }) => result));
-  await served.agent.stop("all");
-  assert.deepEqual(
-    publish.mock.calls.map(({ arguments: [document] }) => document.includes(TIME_ZONE)),
-    [false, true],
-  );
-  assert.deepEqual([second.run.spec.id, second.created], [first.run.spec.id, false]);
-});
+for (const [release, protocolLevel, source, message] of [
+  ["0.7", 6, "export default () => {};", /too old to share a run with this release; upgrade old /],
+  [
+    "0.8",
+    7,
+    'export default () => fetch("http://127.0.0.1:9");',
+    /too old for this plan, which uses fetch.*upgrade old /,
+  ],
+])
+  it(`an agent of release ${release} is not given a script that it would accept and run wrongly`, async (t) => {
+    const [self] = served.agent.members();
+    t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel }]);
+    const publish = t.mock.method(served.agent, "publish");
+    const { code, err } = await runCli(["publish", write("old.js", source), "--to", served.apiUrl]);
+    assert.match(err, message);
+    assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
+  });
 
 it("a large file is uploaded only if the agent lacks it", async (t) => {
   const client = new FailoverClient([served.apiUrl]);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SwarmMachine } from "../../../node/core/machine.ts";
+import { PROTOCOL_LEVEL } from "../../../node/core/view/levels.ts";
 import { PLACEMENT_LEVEL } from "../../../node/plan/schedule/vu-placement.ts";
 import { vuFindings } from "../../../sim/checks/vus.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
@@ -62,7 +63,7 @@ for (const [name, executor, iterations, more] of [
     else assert.equal(target.timesMs.length, SCENARIOS * iterations);
   });
 
-for (const level of [PLACEMENT_LEVEL, PLACEMENT_LEVEL - 1])
+for (const level of [PLACEMENT_LEVEL, PROTOCOL_LEVEL])
   for (const when of ["before", "after"])
     test(`all agents place VUs alike if one of level ${level} joins ${when} the run is published`, () => {
       const levels = [PLACEMENT_LEVEL, PLACEMENT_LEVEL, level];
@@ -84,7 +85,7 @@ for (const level of [PLACEMENT_LEVEL, PLACEMENT_LEVEL - 1])
       for (const id of world.living()) {
         const { spec } = world.agent(id).runs.get(run);
         const found = [spec.level === PLACEMENT_LEVEL, spec.plan.scenarios[1].firstPlace];
-        assert.deepEqual(found, level === PLACEMENT_LEVEL ? [true, 1] : [false, undefined]);
+        assert.deepEqual(found, [true, 1]);
       }
       assert.deepEqual([world.target.timesMs.length, world.target.duplicates], [SCENARIOS, 0]);
     });

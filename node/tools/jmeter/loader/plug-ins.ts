@@ -18,8 +18,6 @@ const MAX_NAMED = 3;
 
 export interface UserJmeter {
   readonly home: string;
-  /** The plug-ins that have the plan's elements and functions. */
-  readonly plugIns: readonly string[];
   readonly maxBytes?: number | undefined;
 }
 
@@ -46,19 +44,13 @@ export function compareJars(ofUser: Installed, ofAgents: Installed): JarComparis
   };
 }
 
-/** `ofAgents` is null for agents of release 0.7. @throws LoadswarmError PLAN_TOO_LARGE, PLAN_UNREADABLE */
+/** @throws LoadswarmError PLAN_TOO_LARGE, PLAN_UNREADABLE */
 export async function withJars(
   loaded: LoadedPlan,
-  { home, plugIns, maxBytes = MAX_FILES_BYTES }: UserJmeter,
-  ofAgents: Installed | null,
+  { home, maxBytes = MAX_FILES_BYTES }: UserJmeter,
+  ofAgents: Installed,
   warn: (text: string) => void,
 ): Promise<LoadedPlan> {
-  if (ofAgents === null) {
-    const hint = "they must have it in their JMeter, or get it with --include";
-    if (plugIns.length > 0)
-      warn(`the plan uses ${listOf(plugIns)}, and agents of release 0.7 get no plug-ins; ${hint}`);
-    return loaded;
-  }
   const ofUser = await hashedJarsIn(home);
   // Without a list, nothing tells JMeter's own libraries from those that the user has added.
   const ofJmeter = Object.fromEntries(Object.entries(ofUser).filter(([path]) => !isPlugIn(path)));

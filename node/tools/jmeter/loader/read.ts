@@ -135,9 +135,8 @@ export const read: Reader = async (input, context) => {
   const hosts = [...inspection.hosts, ...given.filter(([flag]) => flag === "-H").map(([, host]) => host)];
   const origins = hosts.flatMap((host) => URL.parse(`http://${host}`)?.origin ?? []);
   const files = [...sources].filter(([path, source]) => path === source).map(([path]) => path);
-  const installed = { home: local.home, plugIns: inspection.plugIns.filter((jar) => isInside(local.home, jar)) };
   const withInstalled: LoadedPlan["withInstalled"] = (loaded, ofAgents, warn, limit = maxBytes) =>
-    withJars(loaded, { ...installed, maxBytes: limit }, ofAgents, warn);
+    withJars(loaded, { home: local.home, maxBytes: limit }, ofAgents, warn);
   const loaded: LoadedJmx = { ...parsed, files, blobs, origins, withInstalled, project: { ...project, root } };
   return { loaded, document: JSON.parse(loaded.document) };
 };

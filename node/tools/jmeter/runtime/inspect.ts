@@ -24,8 +24,6 @@ export interface Inspection {
   /** The results file begins and ends with these texts. */
   readonly results: { readonly header: string; readonly footer: string };
   readonly outputs: readonly (Inspection["results"] & { readonly path: string })[];
-  /** The jars outside of JMeter that have the plan's elements and functions. */
-  readonly plugIns: readonly string[];
   /** The functions that the plan calls and that this JMeter does not know. */
   readonly unknownFunctions: readonly string[];
   /** Those of the offered features that the plan's elements need. */

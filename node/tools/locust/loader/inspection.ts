@@ -37,8 +37,6 @@ export interface Inspection {
   readonly imports: { readonly python: string; readonly ofTest: readonly string[]; readonly loaded: readonly string[] };
   /** True if the source may set an exit code. */
   readonly hasGate: boolean;
-  /** The limits and readers of locust-plugins that the source names. */
-  readonly totals: readonly string[];
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;

@@ -24,8 +24,6 @@ const MAX_LEFT_NAMED = 8;
 const SPARE_FILES = 2;
 /** packages.py lists the version of an agent's Python under this name. */
 const PYTHON = "(python)";
-/** It lists what Locust needs under this name, unless the agent is of release 0.8. */
-const OF_LOCUST = "(locust)";
 const IMAGE_HINT = `Give the agents an image with them: ${BUILD_PYTHON_IMAGE}`;
 
 /** A package of the user's Python that the agents lack, or have in another version. */
@@ -62,8 +60,6 @@ interface Comparison {
 }
 
 export interface UserPython extends Pick<Inspection, "imports"> {
-  /** The features of locust-plugins that the test uses, and that the agents must divide among themselves. */
-  readonly totals: readonly string[];
   readonly env: Variables;
   readonly maxBytes?: number | undefined;
 }
@@ -76,17 +72,13 @@ function dataOf({ name, dataFiles, isImported, isPlugIn }: Package): string[] {
   return [`the data of ${name} outside site-packages (${firstNames(dataFiles, 1)})`];
 }
 
-/** `ofAgents` is null for agents of release 0.7. @throws LoadswarmError PLAN_INVALID, PLAN_TOO_LARGE, PLAN_UNREADABLE */
+/** @throws LoadswarmError PLAN_INVALID, PLAN_TOO_LARGE, PLAN_UNREADABLE */
 export async function withPackages(
   loaded: LoadedPlan,
-  { imports, totals, env, maxBytes = MAX_FILES_BYTES }: UserPython,
-  ofAgents: Installed | null,
+  { imports, env, maxBytes = MAX_FILES_BYTES }: UserPython,
+  ofAgents: Installed,
   warn: (text: string) => void,
 ): Promise<LoadedPlan> {
-  if (ofAgents === null && totals.length > 0) {
-    const message = `agents of release 0.7 cannot divide ${totals.join(" and ")} of locust-plugins among themselves`;
-    throw new LoadswarmError("PLAN_INVALID", message, "Upgrade the agents, or run the test without --to.");
-  }
   const { packages, looseFiles } = await runPythonJob<Comparison>({
     python: imports.python,
     module: "packages",
@@ -95,11 +87,6 @@ export async function withPackages(
     input: { ...imports, ofAgents },
     timeoutMs: TIMEOUT_MS,
   });
-  if (ofAgents === null) {
-    const names = packages.filter(({ isOfTest, state }) => isOfTest && state !== "locust").map(({ name }) => name);
-    if (names.length > 0) warn(`agents of release 0.7 get no Python packages, so they must have ${names.join(", ")}`);
-    return loaded;
-  }
   checkLacking(packages, ofAgents[PYTHON]!, warn);
   const pure = packages.filter(({ state }) => state === "sent");
   const isWhole = excessOf(loaded, pure, maxBytes) === null;
@@ -110,21 +97,14 @@ export async function withPackages(
   const unsentFiles = [...looseFiles, ...sent.flatMap(dataOf)];
   for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, unsentFiles, ofAgents)])
     if (text !== null) warn(text);
-  const early = sent.filter(({ actsAtStart }) => actsAtStart).map(({ name }) => name);
-  if (early.length > 0 && PYTHON in ofAgents && !(OF_LOCUST in ofAgents))
-    warn(
-      `agents of release 0.8 run no .pth file and add packages only after Locust, so ${early.join(", ")} may have no effect`,
-    );
-  if (sent.length === 0 && totals.length === 0) return loaded;
+  if (sent.length === 0) return loaded;
   const hasRoom = Object.keys(loaded.plan.files ?? {}).length + sent.length + SPARE_FILES <= LIMITS.files;
   const groups = Map.groupBy(
     sent,
     ({ name, actsAtStart }) => (actsAtStart ? PYTHON_PACKAGES_AT_START : PYTHON_PACKAGES) + (hasRoom ? name : "all"),
   );
   const files = Array.from(groups, ([name, group]) => [name, packed(group.flatMap(contentOf))]);
-  const document = JSON.parse(loaded.document);
-  const locust = { ...document.locust, ...(totals.length > 0 && { hasTotals: true }) };
-  const added = withBlobs(JSON.stringify({ ...document, locust }), Object.fromEntries(files), maxBytes);
+  const added = withBlobs(loaded.document, Object.fromEntries(files), maxBytes);
   const parsed = parseOrThrow(added.document, loaded.plan.name, null);
   return { ...loaded, plan: parsed.plan, document: parsed.document, blobs: new Map([...loaded.blobs, ...added.blobs]) };
 }

@@ -78,27 +78,19 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
     blobs,
     ...returned,
     ...(master && { master: { ...master, locustfiles, hasGate } }),
-    ...(shell && packagesOf(inspection, written, shell, options["max-files-size"] ?? undefined)),
+    ...(shell && packagesOf(inspection, shell, options["max-files-size"] ?? undefined)),
   };
 }
 
 function packagesOf(
-  { imports, totals }: Inspection,
-  written: Written,
+  { imports }: Inspection,
   env: Variables,
   maxBytes: number | undefined,
 ): Pick<LoadedPlan, "imports" | "withInstalled"> {
-  const given = Object.entries(written["options"] ?? {}).flatMap(([name, value]) =>
-    value ? [name.replace(/^-+/, "")] : [],
-  );
-  const limits = imports.loaded.includes("locust_plugins")
-    ? given.filter((name) => /^(iterations|ips)$/.test(name))
-    : [];
-  const python = { imports, totals: [...limits.map((name) => `--${name}`), ...totals], env };
   return {
     imports: imports.ofTest,
     withInstalled: (loaded, ofAgents, warn, limit = maxBytes) =>
-      withPackages(loaded, { ...python, maxBytes: limit }, ofAgents, warn),
+      withPackages(loaded, { imports, env, maxBytes: limit }, ofAgents, warn),
   };
 }
 

@@ -16,7 +16,6 @@ type Written = Partial<
   Pick<LocustSettings, Copied | "quitting" | "master" | "host" | "processes" | "logLevel" | "options">
 > & {
   readonly file: string | readonly string[];
-  readonly hasTotals?: boolean;
   readonly duration?: unknown;
   readonly stopTimeout?: unknown;
   readonly env?: Readonly<Record<string, unknown>>;
@@ -28,7 +27,7 @@ type Written = Partial<
 export function readLocust(
   document: Readonly<Record<string, unknown>>,
   problems: Problem[],
-): Pick<LocustPlan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages" | "waitsForCommand" | "hasPluginTotals"> {
+): Pick<LocustPlan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages" | "waitsForCommand"> {
   const written = document["locust"] as Written;
   const { users = 1, spawnRate = 1, shape, duration = FOREVER } = written;
   const recorded = typeof shape === "object" ? shape : null;
@@ -68,7 +67,6 @@ export function readLocust(
     hasLiveVus: shape === "live",
     hasMessages: written.master !== undefined || RETURNS_FILES in locust.env,
     waitsForCommand: written.master !== undefined,
-    ...(written.hasTotals && { hasPluginTotals: true }),
     scenarios: [{ name: LOCUST_SCENARIO, executor, startTimeMs: 0, gracefulStopMs, flow: [] }],
   };
 }

@@ -107,9 +107,7 @@ export const LOCUST = struct("A locustfile, which real Locust runs. The plan the
   quitting: optional(
     flag("If true, each Python process fires `quitting` itself. The publishing command fills this in."),
   ),
-  hasTotals: optional(
-    flag("If true, the agents divide limits or rows of locust-plugins. The publishing command fills this in."),
-  ),
+  hasTotals: optional(flag("Has no effect. Earlier releases wrote it.")),
   master: optional(
     oneOf(MASTER_KINDS, "What the file expects of the command as its master. The publishing command fills this in."),
   ),

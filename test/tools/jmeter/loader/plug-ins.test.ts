@@ -76,7 +76,7 @@ it("a plug-in replaces another version of itself, and nothing replaces JMeter or
 
 it("only the jars that the agents lack become files of the run, and the plan names the others", async () => {
   const { "lib/ext/a.jar": _lacking, ...ofAgents } = await hashedJarsIn(home);
-  const { plan } = await withJars(loaded, { home, plugIns: [] }, ofAgents, assert.fail);
+  const { plan } = await withJars(loaded, { home }, ofAgents, assert.fail);
   assert.deepEqual(plan.jmeter.jars, [".loadswarm/installed/lib/ext/a.jar"]);
   assert.equal(plan.files[plan.jmeter.jars[0]].sizeBytes, 9);
   assert.deepEqual(plan.jmeter.args, ["-Jloadswarm.neededJars=driver/jsoup/ApacheJMeter_core"]);
@@ -84,21 +84,11 @@ it("only the jars that the agents lack become files of the run, and the plan nam
 
 it("jars beyond the limit of a run are refused, with the largest first", async () => {
   const refusal = { code: "PLAN_TOO_LARGE", message: /the largest are lib\/driver-2\.jar .*, lib\/ext\/a\.jar/ };
-  await assert.rejects(
-    withJars(loaded, { home, plugIns: [], maxBytes: 2000 }, { "lib/other.jar": "1" }, assert.fail),
-    refusal,
-  );
-});
-
-it("agents that cannot list their jars get none, and a plan with a plug-in is warned of that", async () => {
-  const warnings = [];
-  assert.equal(await withJars(loaded, { home, plugIns: ["/a.jar"] }, null, (text) => warnings.push(text)), loaded);
-  assert.match(warnings.join(), /uses a\.jar/);
+  await assert.rejects(withJars(loaded, { home, maxBytes: 2000 }, { "lib/other.jar": "1" }, assert.fail), refusal);
 });
 
 it("a Job includes the jars that the agents lack, or the plug-ins if they cannot be asked", async () => {
-  const withInstalled = (plan, ofAgents, warn, maxBytes) =>
-    withJars(plan, { home, plugIns: [], maxBytes }, ofAgents, warn);
+  const withInstalled = (plan, ofAgents, warn, maxBytes) => withJars(plan, { home, maxBytes }, ofAgents, warn);
   const jobWith = (ofAgents, sizeBytes, warn = assert.fail) => {
     const files = { contents: new Map([["w/a.jmx", Buffer.alloc(sizeBytes)]]), cwd: "w", extras: [] };
     return withInstalledFiles(files, { ...loaded, withInstalled }, ofAgents, warn);

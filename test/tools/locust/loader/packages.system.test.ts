@@ -33,12 +33,7 @@ async function loadedWith(
   const stock = await (listings[ofAgents] ??= installedPackages(ofAgents));
   const sentTo = async (more = {}, maxBytes) => {
     const warnings = [];
-    const result = await loaded.withInstalled(
-      loaded,
-      more && { ...stock, ...more },
-      (text) => warnings.push(text),
-      maxBytes,
-    );
+    const result = await loaded.withInstalled(loaded, { ...stock, ...more }, (text) => warnings.push(text), maxBytes);
     const names = Object.keys(result.plan.files).filter((name) => name.startsWith(PYTHON_PACKAGES));
     const filesOf = (name) =>
       unpacked(Buffer.from(result.blobs.get(result.plan.files[PYTHON_PACKAGES + name].sha256)), 1000).map(
@@ -83,11 +78,6 @@ describe("a locustfile with packages", LOCUST_2, () => {
     });
     assert.equal(same.document, loaded.document);
     assert.match(same.warnings.join(), /^the agents use their own locust 1\.1 \(yours is 2[\d.]+\), requests 0\.1 \(/);
-    const { document, warnings } = await sentTo(null);
-    assert.deepEqual(
-      [document, warnings],
-      [loaded.document, ["agents of release 0.7 get no Python packages, so they must have late"]],
-    );
     assert.ok((await sentTo({ late: "0.9" })).names.includes("late"));
     assert.ok(!(await sentTo({ late: "0.9", "(locust)": "locust late" })).names.includes("late"));
   });
@@ -183,11 +173,5 @@ describe("a locustfile with packages", LOCUST_2, () => {
     const files = (await (await loadedWith("import yaml", REAL)).sentTo()).filesOf("pyyaml");
     assert.deepEqual([files.includes("yaml/loader.py"), files.filter((name) => name.endsWith(".so"))], [true, []]);
     await assert.rejects((await loadedWith("import yaml.cyaml", REAL)).sentTo(), /cannot travel: pyyaml/);
-  });
-
-  it("keeps agents of release 0.7 from a reader of locust-plugins", WITH_USER_PACKAGES, async () => {
-    const { sentTo } = await loadedWith("from locust_plugins.csvreader import CSVReader as Rows", REAL);
-    assert.equal(requiredLevel((await sentTo({ "locust-plugins": "5.0.3" })).plan).level, 7);
-    await assert.rejects(sentTo(null), /release 0\.7 cannot divide CSVReader/);
   });
 });

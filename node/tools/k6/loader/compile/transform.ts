@@ -96,7 +96,7 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
   // The libraries come last, so that the lines of the source map stay as they are.
   const loaders = [...libraries]
     .map(([key, name]) => `\nfunction ${name}load() {${bundled.libraries.get(key)}}`)
-    .map((loader) => withListedSpreads(loader).code);
+    .map(withListedSpreads);
   const { code, map } = edits.apply(loads + outerHead + innerHead);
   const absentExtensions = extensionUses(syntax, (specifier) => absenceOf(specifier) === "extension").map(
     ({ node: { source }, exports }) => ({ name: String(source.value), place: edits.originOf(source.start), exports }),

@@ -8,7 +8,6 @@ import { bundleStackOf, locateFramesWith } from "../../../../engine/javascript/s
 import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
 import { restoreOriginals } from "./replacements.ts";
-import { withListedSpreads } from "./spreads.ts";
 import { lastThrown, Support } from "./support.ts";
 import { Turns, UnawaitedCallError } from "./turns.ts";
 
@@ -80,15 +79,14 @@ export class Instance {
 export class Program {
   readonly #bundle: Bundle;
   readonly #factoryFor: (host: VuHost) => Factory;
-  readonly #columnOf: (line: number, column: number) => number;
   #map: TraceMap | undefined;
   #lines: string[] | undefined;
 
   constructor(bundle: Bundle) {
     this.#bundle = bundle;
-    const rewritten = bundle.listsSpreads ? null : withListedSpreads(bundle.code);
-    this.#columnOf = rewritten?.columnOf ?? ((_line, column) => column);
-    const evaluate = evaluator(rewritten?.code ?? bundle.code, FILENAME);
+    if (!bundle.listsSpreads)
+      throw new TypeError("A release before 0.7 has compiled this script. Upgrade the command.");
+    const evaluate = evaluator(bundle.code, FILENAME);
     const factory = evaluate();
     if (typeof factory !== "function") throw new TypeError("The bundle is not a compiled script.");
     // A direct `eval` looks up globals in the scope around the bundle, so evaluate the bundle separately for each VU.
@@ -143,7 +141,7 @@ export class Program {
     const calls: Call[] = [];
     for (const match of stack.matchAll(STACK_FRAME)) {
       const line = Number(match[2]);
-      const call = { name: match[1], line, column: this.#columnOf(line, Number(match[3]) - 1) };
+      const call = { name: match[1], line, column: Number(match[3]) - 1 };
       const before = lines[call.line - 1]?.slice(Math.max(0, call.column - 40), call.column) ?? "";
       if (!END_OF_BODY.test(before)) calls.push(call);
       else if (calls.length > 0) calls.at(-1)!.name = call.name;

@@ -1,5 +1,5 @@
 // Makes `{ ...value }` and `{ a, ...rest }` see all fields of a response, although V8 tells no object that it is copied.
-// The compiler does this, but not for `agent --publish` of release 0.7. Such a bundle is rewritten when it is loaded.
+// The compiler inserts the calls into a script and its libraries.
 
 import { createRequire } from "node:module";
 import type { AnyNode } from "acorn";
@@ -12,20 +12,10 @@ const require = createRequire(import.meta.url);
 export const SPREAD_NAME = "$k6spread$";
 export const SPREAD_HELPERS = Object.freeze({ listed, key: BEFORE_REST });
 
-/** Returns the rewritten code, and a function that finds a column of it in the original. Lines count from 1. */
-export function withListedSpreads(original: string): { code: string; columnOf(line: number, column: number): number } {
-  const insertions = spreadInsertions(original);
-  const parts = insertions.map(([offset, text], i) => text + original.slice(offset, insertions[i + 1]?.[0]));
-  let lineStarts: number[] | undefined;
-  const columnOf = (line: number, column: number): number => {
-    lineStarts ??= Array.from(original.matchAll(/^/gm), ({ index }) => index);
-    const start = lineStarts[line - 1] ?? 0;
-    let at = start + column;
-    for (const [offset, text] of insertions)
-      if (offset >= start && offset < at) at -= Math.min(text.length, at - offset);
-    return at - start;
-  };
-  return { code: original.slice(0, insertions[0]?.[0]) + parts.join(""), columnOf };
+export function withListedSpreads(code: string): string {
+  const insertions = spreadInsertions(code);
+  const parts = insertions.map(([offset, text], i) => text + code.slice(offset, insertions[i + 1]?.[0]));
+  return code.slice(0, insertions[0]?.[0]) + parts.join("");
 }
 
 /** Returns the texts to put around a range of the code, if the node is the spread or the rest of an object. */

@@ -1,9 +1,7 @@
-// Finds the plug-ins that a plan uses, and the functions that it calls and that no plug-in has.
+// Finds the functions that a plan calls and that no plug-in has.
 
 package loadswarm;
 
-import java.io.File;
-import java.net.URISyntaxException;
 import java.util.*;
 import java.util.regex.Pattern;
 import org.apache.commons.lang3.reflect.FieldUtils;
@@ -17,15 +15,12 @@ final class PlugIns {
   /** Without parentheses the name may be that of a variable, such as `__jm__loop__idx`. */
   private static final Pattern CALL = Pattern.compile("(?<!\\\\)\\$\\{(__\\w+)(\\(?)");
 
-  final Set<String> jars = new TreeSet<>();
   final Set<String> unknownFunctions = new TreeSet<>();
 
   /** Reads the plan before it is compiled, while its properties are still text. */
   PlugIns(HashTree tree) throws IllegalAccessException {
-    for (TestElement element : Script.search(tree, TestElement.class)) {
-      noteJarOf(element.getClass());
+    for (TestElement element : Script.search(tree, TestElement.class))
       scan(element.propertyIterator(), functions());
-    }
   }
 
   @SuppressWarnings("unchecked")
@@ -48,19 +43,8 @@ final class PlugIns {
       if (property instanceof MultiProperty nested) scan(nested.iterator(), functions);
       if (!(property instanceof StringProperty) || property.getName().equals(TestElement.COMMENTS)) continue;
       for (var call = CALL.matcher(Objects.toString(property.getStringValue(), "")); call.find();) {
-        Class<?> function = functions.get(call.group(1));
-        if (function != null) noteJarOf(function);
-        else if (!call.group(2).isEmpty()) unknownFunctions.add(call.group(1));
+        if (!functions.containsKey(call.group(1)) && !call.group(2).isEmpty()) unknownFunctions.add(call.group(1));
       }
-    }
-  }
-
-  private void noteJarOf(Class<?> kind) {
-    try {
-      File jar = new File(kind.getProtectionDomain().getCodeSource().getLocation().toURI());
-      if (jar.isFile() && !jar.getName().startsWith("ApacheJMeter")) jars.add(jar.getPath());
-    } catch (URISyntaxException noPath) {
-      // The list only serves a warning.
     }
   }
 }

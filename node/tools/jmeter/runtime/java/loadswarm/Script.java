@@ -151,7 +151,7 @@ final class Script {
     }
     return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables",
         variables(), "local", local, "results", Results.startAndEndOfFile(SampleSaveConfiguration.staticConfig()),
-        "outputs", outputs, "features", used, "plugIns", plugIns.jars, "unknownFunctions", plugIns.unknownFunctions);
+        "outputs", outputs, "features", used, "unknownFunctions", plugIns.unknownFunctions);
   }
 
   /** Returns the user-defined variables, with which every thread starts. */

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import ast
-import sys
 from typing import Any
 
 from .distributed import use_of_master
@@ -22,14 +21,6 @@ def as_json(value: Any) -> Any:
     if isinstance(value, dict):
         return {str(key): as_json(item) for key, item in value.items()}
     return value if value is None or isinstance(value, (bool, int, float, str)) else str(value)
-
-
-def totals_in(files: list[str]) -> list[str]:
-    """Returns the names of locust-plugins in the test's source that totals.py makes totals of the swarm."""
-    wanted = {"constant_total_ips", "constant_total_pacing", "CSVReader", "CSVDictReader"}
-    nodes = (node for tree in trees_of(files, wanted) for node in ast.walk(tree))
-    names = {node.name if isinstance(node, ast.alias) else name_of(node) for node in nodes if isinstance(node, _NAMING)}
-    return sorted(wanted & names) if "locust_plugins" in sys.modules else []
 
 
 def has_gate(files: list[str]) -> bool:
@@ -79,7 +70,6 @@ def describe(
         "locustfiles": locustfiles,
         "classes": classes,
         "imports": imported(named),
-        "totals": totals_in(files["files"]),
         "hasGate": has_gate(files["files"]),
         "master": use_of_master(files["files"], named),
         "variables": project.variables.collect(trees_of(files["files"])),
