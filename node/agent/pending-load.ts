@@ -70,7 +70,7 @@ export class PendingLoad {
     const known = this.#knownRuns();
     for (const each of this.#previous.keys()) if (!known.has(each)) this.#previous.delete(each);
     this.#previous.set(run, previous);
-    if (this.#beforeStop.has(previous)) await this.#options.agent.stop(run, this.#lastStop);
+    if (this.#beforeStop.has(previous)) await this.#options.agent.commands.stop(run, this.#lastStop);
   }
 
   async stop(options: StopOptions): Promise<Pick<Stopped, "stopped" | "unreached">> {
@@ -121,6 +121,6 @@ export class PendingLoad {
   }
 
   #knownRuns(): Set<string> {
-    return new Set(this.#options.agent.runs().map(({ run }) => run));
+    return new Set(this.#options.agent.results.runs().map(({ run }) => run));
   }
 }

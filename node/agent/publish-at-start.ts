@@ -4,11 +4,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { invalidConfig } from "../common/errors.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { missingZones, missingZonesText } from "../plan/zones.ts";
-import type { Agent, Published } from "./agent.ts";
+import type { Agent } from "./agent.ts";
+import type { Published } from "./commands.ts";
 import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
-import { idAtStart, type PlanAtStart, stopIfActive, type Stopper, wasStopped } from "./stop-at-start.ts";
+import { idAtStart, type PlanAtStart, stopIfActive, wasStopped } from "./stop-at-start.ts";
 
 /** The agent checks at this interval whether enough agents have joined. The interval adds to the run's start delay. */
 const POLL_MS = 500;
@@ -35,7 +36,7 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
-  agent: Pick<Agent, "member" | "members" | "publish" | "log" | "stopOfOwnPlan"> & Stopper,
+  agent: Pick<Agent, "member" | "members" | "commands" | "results" | "log">,
   own: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
@@ -67,11 +68,11 @@ export async function publishAtStart(
       while (agent.members().some(isTooOld)) await sleep(POLL_MS, null, { signal });
       published = null;
     }
-    while (!agent.stopOfOwnPlan && !shouldPublish()) await sleep(POLL_MS, null, { signal });
+    while (!agent.commands.stopOfOwnPlan && !shouldPublish()) await sleep(POLL_MS, null, { signal });
     // The members that have joined meanwhile have histories too.
-    if ((await wasStopped(agent, own)) || agent.stopOfOwnPlan) return keepStopped(agent, own, signal);
+    if ((await wasStopped(agent, own)) || agent.commands.stopOfOwnPlan) return keepStopped(agent, own, signal);
     try {
-      published = await agent.publish(document, keyAtStart(document));
+      published = await agent.commands.publish(document, keyAtStart(document));
     } catch (error) {
       if (!(error instanceof NoQuorumError || error instanceof NoCopyError)) throw error;
       const until = error instanceof NoQuorumError ? "this agent has a quorum" : "another agent has its files";
@@ -88,19 +89,19 @@ export async function publishAtStart(
   const run = published.run.spec.id;
   if (published.created) agent.log.info({ run }, "published the plan given with --publish");
   // A stop may have come while the plan was being published.
-  if (agent.stopOfOwnPlan) await stopIfActive(agent, run, agent.stopOfOwnPlan);
+  if (agent.commands.stopOfOwnPlan) await stopIfActive(agent, run, agent.commands.stopOfOwnPlan);
   return run;
 }
 
 /** Stops the run if a member publishes it that has not seen the stop. */
 async function keepStopped(
-  agent: Pick<Agent, "log" | "stopOfOwnPlan"> & Stopper,
+  agent: Pick<Agent, "commands" | "results" | "log">,
   own: PlanAtStart,
   signal: AbortSignal,
 ): Promise<null> {
   const run = idAtStart(own);
   agent.log.warn({ run }, "the plan given with --publish was stopped, and stays stopped until you change it");
-  while (!agent.runs().some((each) => each.run === run)) await sleep(POLL_MS, null, { signal });
-  await stopIfActive(agent, run, agent.stopOfOwnPlan);
+  while (!agent.results.runs().some((each) => each.run === run)) await sleep(POLL_MS, null, { signal });
+  await stopIfActive(agent, run, agent.commands.stopOfOwnPlan);
   return null;
 }

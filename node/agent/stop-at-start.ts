@@ -16,10 +16,14 @@ export interface PlanAtStart {
 }
 
 export interface Stopper {
-  runs(): RunView[];
-  storedStates(run: string): Promise<RunView["state"][]>;
-  publish(document: string, key: string): Promise<{ readonly ok: boolean }>;
-  stop(run: string, options?: StopOptions): Promise<Stopped>;
+  readonly results: {
+    runs(): RunView[];
+    storedStates(run: string): Promise<RunView["state"][]>;
+  };
+  readonly commands: {
+    publish(document: string, key: string): Promise<{ readonly ok: boolean }>;
+    stop(run: string, options?: StopOptions): Promise<Stopped>;
+  };
 }
 
 export function idAtStart({ plan, document }: PlanAtStart): string {
@@ -27,15 +31,15 @@ export function idAtStart({ plan, document }: PlanAtStart): string {
 }
 
 export async function wasStopped(agent: Stopper, own: PlanAtStart): Promise<boolean> {
-  const states = await agent.storedStates(idAtStart(own));
+  const states = await agent.results.storedStates(idAtStart(own));
   // A stop is the normal end of a run without a duration.
   return states.includes("stopped") || (isForever(durationMs(own.plan)) && states.includes("finished"));
 }
 
 /** A second stop of a run would query the whole swarm again, and could interrupt what a graceful one lets finish. */
 export async function stopIfActive(agent: Stopper, id: string, options?: StopOptions): Promise<readonly string[]> {
-  const state = agent.runs().find(({ run }) => run === id)?.state;
-  return state === "scheduled" || state === "running" ? (await agent.stop(id, options)).stopped : [];
+  const state = agent.results.runs().find(({ run }) => run === id)?.state;
+  return state === "scheduled" || state === "running" ? (await agent.commands.stop(id, options)).stopped : [];
 }
 
 /**
@@ -48,11 +52,11 @@ export async function stopBeforeStart(
   options: StopOptions,
 ): Promise<readonly string[] | null> {
   const id = idAtStart(own);
-  if (agent.runs().some(({ run }) => run === id)) return stopIfActive(agent, id, options);
+  if (agent.results.runs().some(({ run }) => run === id)) return stopIfActive(agent, id, options);
   if (await wasStopped(agent, own)) return [];
   try {
-    const published = await agent.publish(own.document, keyAtStart(own.document));
-    if (published.ok) return (await agent.stop(id, options)).stopped;
+    const published = await agent.commands.publish(own.document, keyAtStart(own.document));
+    if (published.ok) return (await agent.commands.stop(id, options)).stopped;
     return "needsUpgrade" in published || "needsZones" in published ? null : [];
   } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;

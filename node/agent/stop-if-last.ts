@@ -17,7 +17,7 @@ const FOLLOWER_MS = 3000;
 
 /** Stops all runs and waits for their end, if no other member stays. The agent may leave once this has resolved. */
 export async function stopIfLast(agent: Agent, phase: PhaseWait): Promise<void> {
-  const running = (await agent.gatheredRuns()).filter((run) => !hasEnded(run));
+  const running = (await agent.results.gatheredRuns()).filter((run) => !hasEnded(run));
   if (running.length === 0) return;
   const staying = (): string[] =>
     agent.members().flatMap(({ id, state }) => (id === agent.member || state === "left" ? [] : id));
@@ -29,8 +29,8 @@ export async function stopIfLast(agent: Agent, phase: PhaseWait): Promise<void> 
     await sleep(POLL_MS);
   }
   const endAtMs = performance.now() + END_WITHIN_MS;
-  await agent.stop("all");
+  await agent.commands.stop("all");
   for (const { run } of running)
-    while (performance.now() < endAtMs && !hasEnded(await agent.summary(run))) await sleep(10 * POLL_MS);
+    while (performance.now() < endAtMs && !hasEnded(await agent.results.summary(run))) await sleep(10 * POLL_MS);
   await sleep(FOLLOWER_MS);
 }

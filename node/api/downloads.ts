@@ -23,7 +23,7 @@ export function downloadRoute(server: FastifyInstance, agent: () => Agent): void
     { schema: { summary: "Get a run's summary as a file", params: RUN_PARAMS, querystring } },
     async ({ params, query }, reply) => {
       const { ending, type } = FILES[query.format];
-      const summary = await agent().summary(params.run);
+      const summary = await agent().results.summary(params.run);
       const name = summary.run.replace(/[^\w.-]/g, "_") + ending;
       return reply
         .type(`${type}; charset=utf-8`)

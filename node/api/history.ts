@@ -28,28 +28,28 @@ export function historyRoutes(server: FastifyInstance, agent: () => Agent): void
     "/api/v1/runs",
     { schema: { summary: list, querystring: LIST_QUERY } },
     async ({ query }) => ({
-      runs: await (query.stored ? agent().runsWithHistory(query.limit) : agent().gatheredRuns()),
+      runs: await (query.stored ? agent().results.runsWithHistory(query.limit) : agent().results.gatheredRuns()),
     }),
   );
   const plan = "Get a run's plan with its credentials masked; one may be overlooked, so a read-only token is refused";
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run/plan",
     { schema: { summary: plan, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
-    async ({ params }) => ({ plan: await agent().plan(params.run) }),
+    async ({ params }) => ({ plan: await agent().results.plan(params.run) }),
   );
   const verdict = "Store a command's verdict with a run that has ended; a run keeps its first verdict";
   server.put<{ Params: { run: string } }>(
     "/api/v1/runs/:run/verdict",
     { schema: { summary: verdict, params: RUN_PARAMS } },
     async ({ params, body }) => {
-      const { run, outcome, baseline } = await agent().judge(params.run, await verdictIn(String(body ?? "")));
+      const { run, outcome, baseline } = await agent().results.judge(params.run, await verdictIn(String(body ?? "")));
       return { run, outcome, baseline };
     },
   );
   server.post<{ Params: { run: string } }>(
     "/api/v1/runs/:run/accept",
     { schema: { summary: "Make a run the first baseline of a new level", params: RUN_PARAMS } },
-    async ({ params }) => ({ run: (await agent().judge(params.run, { accepted: true })).run, accepted: true }),
+    async ({ params }) => ({ run: (await agent().results.judge(params.run, { accepted: true })).run, accepted: true }),
   );
 }
 

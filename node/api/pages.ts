@@ -56,7 +56,7 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
     "/api/v1/runs/:run/report.html",
     { schema: { summary: report, params: RUN_PARAMS, querystring: REPORT_QUERY } },
     async ({ params, query }, reply) => {
-      const whole = await agent().summary(params.run);
+      const whole = await agent().results.summary(params.run);
       return reply.type(HTML).send(summaryPage(query.samples === "no" ? withoutSamples(whole) : whole, REFRESH_S));
     },
   );
@@ -94,7 +94,7 @@ function consolePage(agent: Agent): string {
 /** Browsers without JavaScript show this overview in place of the console. */
 function overview(agent: Agent): Markup[] {
   const members = agent.members();
-  const runs = agent.runs();
+  const runs = agent.results.runs();
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
   const runRows = runs
     .slice(0, MAX_ROWS)

@@ -1,7 +1,8 @@
 // Defines the API routes that publish, summarise, scale and stop runs, and that list the swarm's members.
 
 import type { FastifyInstance, FastifyRequest } from "fastify";
-import type { Agent, Published } from "../agent/agent.ts";
+import type { Agent } from "../agent/agent.ts";
+import type { Published } from "../agent/commands.ts";
 import { KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS } from "../agent/refusals.ts";
 import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
@@ -88,7 +89,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         throw new LoadswarmError("PLAN_TOO_LARGE", "the plan is larger than 1 MiB", "reduce its data");
       }
       const header = (name: string) => (typeof request.headers[name] === "string" && request.headers[name]) || null;
-      const published = await agent().publish(
+      const published = await agent().commands.publish(
         text,
         idempotencyKeyOf(request),
         header("loadswarm-permit"),
@@ -104,7 +105,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
   server.get<{ Params: { run: string }; Querystring: { tablesAt?: number; seriesAfter?: string } }>(
     "/api/v1/runs/:run",
     { schema: SUMMARY_SCHEMA },
-    async ({ params, query }) => agent().summary(params.run, query.tablesAt, query.seriesAfter),
+    async ({ params, query }) => agent().results.summary(params.run, query.tablesAt, query.seriesAfter),
   );
 
   againRoute(server, agent);
@@ -143,14 +144,14 @@ function againRoute(server: FastifyInstance, agent: () => Agent): void {
     { schema: { summary: "Publish the plan of an earlier run again", params: RUN_PARAMS, headers: KEY_HEADERS } },
     async (request, reply) => {
       const { run } = request.params;
-      const document = agent().documentOf(run);
+      const document = agent().results.documentOf(run);
       if (document === null) {
         // The result is unused. The call throws RUN_UNKNOWN if the run is not in the stored history either.
-        await agent().plan(run);
+        await agent().results.plan(run);
         const message = `"${run}" is only in the history, which keeps neither its credentials nor its files`;
         throw new LoadswarmError("RUN_FIXED", message, "start it from its source again");
       }
-      const published = await agent().publish(document, idempotencyKeyOf(request), null, [], userOf(request));
+      const published = await agent().commands.publish(document, idempotencyKeyOf(request), null, [], userOf(request));
       if (!published.ok) return reply.code(422).send({ error: "the plan cannot run again", faults: published.faults });
       return reply.code(201).send(publishedBody(agent(), published));
     },
@@ -164,7 +165,7 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
     async (request, reply) => {
       const key = idempotencyKeyOf(request);
       const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl, key);
-      const published = await agent().publish(plan, key, null, [], userOf(request));
+      const published = await agent().commands.publish(plan, key, null, [], userOf(request));
       if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
@@ -179,14 +180,15 @@ function outputRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.get<{ Params: { run: string }; Querystring: { after: number } }>(
     "/api/v1/runs/:run/logs",
     { schema: { summary, params: RUN_PARAMS, querystring: { type: "object", properties: { after } } } },
-    async ({ params, query }) => agent().logs(params.run, query.after),
+    async ({ params, query }) => agent().results.logs(params.run, query.after),
   );
   const setup = "Get what a run's setup returned; it often holds credentials, so a read-only token is refused";
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run/setup",
     { schema: { summary: setup, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
     // Insert the JSON text unparsed, because parsing a large result would stall the agent.
-    async ({ params }, reply) => reply.type("application/json").send(`{"data":${await agent().setupData(params.run)}}`),
+    async ({ params }, reply) =>
+      reply.type("application/json").send(`{"data":${await agent().results.setupData(params.run)}}`),
   );
 }
 
@@ -200,7 +202,7 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
         params: RUN_PARAMS,
       },
     },
-    async (request) => agent().stop(request.params.run, stopIn(request)),
+    async (request) => agent().commands.stop(request.params.run, stopIn(request)),
   );
 
   server.patch<{ Params: { run: string } }>(
@@ -215,17 +217,17 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
       const { run } = request.params;
       const change = changeIn(String(request.body ?? ""));
       if ("spawnRate" in change) {
-        const { factor, fromMs } = await agent().ramp(run, change.vus, change.spawnRate, userOf(request));
+        const { factor, fromMs } = await agent().commands.ramp(run, change.vus, change.spawnRate, userOf(request));
         return { run, factor, from: timeText(fromMs) };
       }
-      const factor = "factor" in change ? change.factor : agent().factorFor(run, change);
-      const { fromMs } = await agent().scale(run, factor, userOf(request));
+      const factor = "factor" in change ? change.factor : agent().commands.factorFor(run, change);
+      const { fromMs } = await agent().commands.scale(run, factor, userOf(request));
       return { run, factor, from: timeText(fromMs) };
     },
   );
 
   server.post("/api/v1/stop", { schema: { summary: "Stop all runs in the same way" } }, async (request) =>
-    agent().stop("all", stopIn(request)),
+    agent().commands.stop("all", stopIn(request)),
   );
 }
 

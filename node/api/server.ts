@@ -94,7 +94,7 @@ export async function serveApi(
   await server.register(async (scope) => {
     scope.addHook("preHandler", async ({ params }) => {
       const { run } = params as { run?: string };
-      if (run !== undefined) await up().untilKnown(run);
+      if (run !== undefined) await up().results.untilKnown(run);
     });
     runRoutes(scope, up, targetUrl);
     historyRoutes(scope, up);

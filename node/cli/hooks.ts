@@ -1,6 +1,6 @@
 // Defines the hooks with which a tool, such as k6 or Locust, can change what a command does. Every hook is optional.
 
-import type { MemberView } from "../agent/agent.ts";
+import type { MemberView } from "../agent/member-view.ts";
 import type { Io } from "../common/io.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
 import type { SourceValues } from "../loader/options/source-options.ts";

@@ -1,6 +1,6 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
-import type { MemberView } from "../agent/agent.ts";
+import type { MemberView } from "../agent/member-view.ts";
 import type { RunView } from "../agent/run-view.ts";
 import type { Stopped } from "../agent/stop.ts";
 import { boundedBody } from "../common/bounded-body.ts";

@@ -27,7 +27,7 @@ describe("publishing a plan", () => {
     it(`fails with advice if ${name}`, async (t) => {
       // The reply is mocked, because provoking it would take a hundred runs or several minutes.
       t.mock.method(Publisher.prototype, "publish", () => ({ kind }));
-      const result = await agent.publish(PLAN, "key");
+      const result = await agent.commands.publish(PLAN, "key");
       assert.ok(!result.ok);
       assert.match(result.faults[0]!.message, message);
     });
@@ -37,7 +37,7 @@ describe("publishing a plan", () => {
 it("a host name whose address the agent does not allow is refused before the start", async (t) => {
   const agent = await Agent.start(checkConfig(configOf({ allowTargets: ["127.0.0.2"] })), "");
   t.after(() => agent.close());
-  const result = await agent.publish(PLAN.replace("127.0.0.1", "localhost"), null);
+  const result = await agent.commands.publish(PLAN.replace("127.0.0.1", "localhost"), null);
   assert.match(result.faults[0].message, /^localhost is \S+, which this agent does not allow; .*--allow-target/);
-  assert.deepEqual(agent.runs(), []);
+  assert.deepEqual(agent.results.runs(), []);
 });

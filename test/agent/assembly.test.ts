@@ -45,7 +45,7 @@ async function setUp(t, reply = () => gathered("finished")) {
 
 it("an agent that leaves hands over its history, then its share, and keeps its engine until both are done", async (t) => {
   const { agent, inputs, emit } = await setUp(t);
-  await agent.plan("r");
+  await agent.results.plan("r");
   const copied = Promise.withResolvers();
   t.mock.method(History.prototype, "handOver", () => copied.promise);
   const close = t.mock.method(LoadEngine.prototype, "close");
@@ -58,7 +58,7 @@ it("an agent that leaves hands over its history, then its share, and keeps its e
   emit({ kind: "left" });
   await leaving;
   assert.equal(close.mock.callCount(), 1);
-  await assert.rejects(agent.stop("all"), /shutting down/);
+  await assert.rejects(agent.commands.stop("all"), /shutting down/);
 });
 
 it("the engine learns every lease, the swarm's time and the VUs that are passed to it", async (t) => {
@@ -73,7 +73,7 @@ it("the engine learns every lease, the swarm's time and the VUs that are passed 
     { kind: "pass", pass: { run: "r" } },
   );
   assert.deepEqual(told, [[NOW + 9, 4], [-Infinity, 5], [-7], [{ run: "r" }]]);
-  assert.equal(agent.runs()[0].state, "scheduled", "the agent itself keeps the swarm's time too");
+  assert.equal(agent.results.runs()[0].state, "scheduled", "the agent itself keeps the swarm's time too");
 });
 
 it("the engine gets no load before the agent has the result of the setup", async (t) => {
@@ -91,15 +91,15 @@ it("the engine gets no load before the agent has the result of the setup", async
 it("no plan and no change of the rate is accepted without a quorum, whatever the plan says", async (t) => {
   const { agent, inputs } = await setUp(t, () => ({ kind: "noQuorum" }));
   for (const more of [{}, { onMinority: "hold" }, { start: { minAgents: 3 } }]) {
-    await assert.rejects(agent.publish(textOf(more), null), NoQuorumError);
+    await assert.rejects(agent.commands.publish(textOf(more), null), NoQuorumError);
     assert.equal(inputs.at(-1).needsQuorum, true);
   }
-  await assert.rejects(agent.scale("r", 0.5), NoQuorumError);
+  await assert.rejects(agent.commands.scale("r", 0.5), NoQuorumError);
 });
 
 it("a run starts later if load threads are slow to start, but by at most 10 s", async (t) => {
   const { agent, inputs, time } = await setUp(t, () => ({ kind: "tooManyRuns" }));
-  for (time.preloadMs of [3000, 60_000]) await agent.publish(textOf(), null);
+  for (time.preloadMs of [3000, 60_000]) await agent.commands.publish(textOf(), null);
   assert.deepEqual(
     inputs.map(({ leadMs }) => leadMs),
     [6000, 10_000],
@@ -108,7 +108,7 @@ it("a run starts later if load threads are slow to start, but by at most 10 s", 
 
 it("the run of another plan is not returned for a key that was used again", async (t) => {
   const { agent } = await setUp(t, () => ({ kind: "published", run: RUN, created: false }));
-  assert.deepEqual(await agent.publish(textOf(), "key"), { ok: false, faults: [KEY_REUSED] });
+  assert.deepEqual(await agent.commands.publish(textOf(), "key"), { ok: false, faults: [KEY_REUSED] });
 });
 
 it("a command joins a simultaneous run of its plan, unless the user has chosen the key", async (t) => {
@@ -118,8 +118,8 @@ it("a command joins a simultaneous run of its plan, unless the user has chosen t
       : gathered("scheduled"),
   );
   machine.runs.preferredTo = () => RUN;
-  assert.equal((await agent.publish(textOf(), newJoinKey())).run.spec.id, "r");
-  assert.equal((await agent.publish(textOf(), "key")).run.spec.id, "own");
+  assert.equal((await agent.commands.publish(textOf(), newJoinKey())).run.spec.id, "r");
+  assert.equal((await agent.commands.publish(textOf(), "key")).run.spec.id, "own");
 });
 
 it("only a live summary shows a missing quorum or lacks tables, so a final one is the same everywhere", async (t) => {
@@ -128,10 +128,10 @@ it("only a live summary shows a missing quorum or lacks tables, so a final one i
     gathered(state, { isFolded: tablesAtMs !== undefined }),
   );
   machine.hasQuorum = () => false;
-  const live = await agent.summary("r", 3);
+  const live = await agent.results.summary("r", 3);
   assert.deepEqual([live.noQuorum, live.tablesAtSeconds], [true, 3]);
   for (state of ["finished", "stopped", "aborted"]) {
-    const { outcome: _outcome, ...final } = await agent.summary("r", 3);
+    const { outcome: _outcome, ...final } = await agent.results.summary("r", 3);
     assert.deepEqual(final, gathered(state).summary);
   }
 });
@@ -139,7 +139,7 @@ it("only a live summary shows a missing quorum or lacks tables, so a final one i
 it("the history has the last word on an ended run, and the first verdict stays", async (t) => {
   let reply = gathered("running");
   const { agent } = await setUp(t, () => reply);
-  await agent.plan("r");
+  await agent.results.plan("r");
   const stored = fullSummary({ run: "r", outcome: { exitCode: 111 } });
   t.mock.method(History.prototype, "settle", async () => stored);
   t.mock.method(History.prototype, "readOf", async () => ({ summary: stored }));
@@ -148,10 +148,11 @@ it("the history has the last word on an ended run, and the first verdict stays",
     judgement: { outcome: stored.outcome },
   }));
   const judge = t.mock.method(History.prototype, "judge", async () => {});
-  assert.equal((await agent.summary("r")).state, "running");
-  for (reply of [gathered("stopped"), { kind: "unknownRun" }]) assert.deepEqual(await agent.summary("r"), stored);
-  assert.deepEqual(await agent.summary("forgotten"), stored);
-  await agent.judge("r", { outcome: { exitCode: 99 } });
+  assert.equal((await agent.results.summary("r")).state, "running");
+  for (reply of [gathered("stopped"), { kind: "unknownRun" }])
+    assert.deepEqual(await agent.results.summary("r"), stored);
+  assert.deepEqual(await agent.results.summary("forgotten"), stored);
+  await agent.results.judge("r", { outcome: { exitCode: 99 } });
   assert.equal(judge.mock.callCount(), 0);
 });
 
@@ -159,7 +160,7 @@ it("a run is listed as running for as long as iterations outlast its planned end
   let state;
   const { agent, time } = await setUp(t, () => gathered(state));
   time.nowMs += 15_000;
-  for (state of ["running", "finished"]) assert.equal((await agent.gatheredRuns())[0].state, state);
+  for (state of ["running", "finished"]) assert.equal((await agent.results.gatheredRuns())[0].state, state);
 });
 
 it("a reader of the log gets each line once, also one that arrives late and the last of the run", async (t) => {
@@ -168,7 +169,7 @@ it("a reader of the log gets each line once, also one that arrives late and the 
   const read = async (atMs, ...logged) => {
     time.nowMs = NOW + atMs;
     machine.logs = () => logged.map((ms) => ({ atMs: NOW + ms, member: "b" }));
-    const { lines, next } = await agent.logs("r", after);
+    const { lines, next } = await agent.results.logs("r", after);
     after = next;
     return lines.map((line) => line.atMs - NOW);
   };

@@ -37,7 +37,7 @@ function swarmOf(...plans) {
     const peer = (wanted) => (members[wanted].isLost ? undefined : members[wanted]);
     const others = () => members.filter((each) => each !== member);
     member.pending = new PendingLoad({
-      agent,
+      agent: { ...agent, commands: agent, results: agent },
       name: member.name,
       planAtStart,
       network,

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Agent } from "../../node/agent/agent.ts";
 import { checkPlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
 import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
 import { idAtStart, type PlanAtStart, stopBeforeStart } from "../../node/agent/stop-at-start.ts";
@@ -17,6 +16,8 @@ function planOf(minAgents: number, duration = "1s"): PlanAtStart {
   assert.ok(parsed.ok);
   return parsed;
 }
+
+const withParts = (agent) => Object.assign(agent, { commands: agent, results: agent });
 
 /** Creates a fake agent that sees each of `views` in turn and then stays on the last one. */
 function agentThatSees(views: readonly (readonly string[])[], faults: readonly Diagnostic[] | null = null) {
@@ -33,7 +34,7 @@ function agentThatSees(views: readonly (readonly string[])[], faults: readonly D
       return faults !== null ? { ok: false, faults } : { ok: true, run: { spec: { id: "p-1" } }, created: true };
     },
   };
-  return { agent: agent as unknown as Agent, published, errors };
+  return { agent: withParts(agent), published, errors };
 }
 
 describe("a plan given with --publish", () => {
@@ -68,7 +69,7 @@ describe("a plan given with --publish", () => {
         return { ok: false, faults, needsUpgrade: true };
       },
     };
-    assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
+    assert.equal(await publishAtStart(withParts(agent), planOf(2), new AbortController().signal), "p-1");
     assert.deepEqual(errors, [{ faults }]);
     assert.match(faults[0].message, /^300 agents are too old .* uses tags; upgrade agent-100, .*-109 and 290 more /);
   });

@@ -34,9 +34,8 @@ for (const [name, leavesMs, endMs, stopMs, leaveMs, phaseEndMs = 0] of [
             id,
             state: nowMs < atMs ? "alive" : "left",
           })),
-        gatheredRuns: async () => [run()],
-        summary: async () => run(),
-        stop: async (...args) => stops.push([nowMs, ...args]),
+        results: { gatheredRuns: async () => [run()], summary: async () => run() },
+        commands: { stop: async (...args) => stops.push([nowMs, ...args]) },
       },
       new PhaseWait(() => nowMs < phaseEndMs),
     ).finally(() => {

@@ -29,7 +29,7 @@ it("workers is echoed and never lowers the rate, however slow the target is", (t
     const parameters = { hits_per_sec: 20, duration_sec: 1, workers: 2 };
     const { status, json } = await call("/tests", { method: "POST", body: JSON.stringify(parameters) });
     assert.deepEqual([status, json.parameters], [202, parameters]);
-    const dropped = async () => (await agent.summary(json.test_id)).iterations.dropped;
+    const dropped = async () => (await agent.results.summary(json.test_id)).iterations.dropped;
     const due = async () => Object.values(await dropped()).reduce((sum, count) => sum + count, target.seen.length);
     await until("all arrivals are due", async () => (await due()) >= 20);
     for (const response of held) response.end();

@@ -45,7 +45,7 @@ async function publish(agent: ServedAgent, name: string, ...more: string[]) {
   return run("publish", file, "--detach", "--to", agent.apiUrl!, ...more);
 }
 
-const runsOf = ({ agent }: ServedAgent): string[] => agent.runs().map((each) => each.run);
+const runsOf = ({ agent }: ServedAgent): string[] => agent.results.runs().map((each) => each.run);
 
 const refusedBy = ({ agent }: ServedAgent) =>
   Number(agent.readings().find(({ meter }) => meter === SWARM_METERS.runsRefused)!.value);
@@ -144,7 +144,7 @@ describe("an agent with operators", () => {
   it("publishes the plan from its own configuration without a signature", async () => {
     const { signal } = new AbortController();
     const published = await publishAtStart(
-      { ...view(strict), storedStates: async () => [], publish: strict.agent.publish.bind(strict.agent) },
+      { ...view(strict), results: { storedStates: async () => [] }, commands: strict.agent.commands },
       atStart,
       signal,
     );

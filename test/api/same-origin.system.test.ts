@@ -37,12 +37,13 @@ function statusOf(method: string, url: string, headers: Record<string, string>) 
 }
 
 async function publish(): Promise<string> {
-  const published = await served.agent.publish(PLAN, null);
+  const published = await served.agent.commands.publish(PLAN, null);
   assert.ok(published.ok);
   return published.run.spec.id;
 }
 
-const isStopped = (id: string) => served.agent.runs().some(({ run, state }) => run === id && state === "stopped");
+const isStopped = (id: string) =>
+  served.agent.results.runs().some(({ run, state }) => run === id && state === "stopped");
 
 /** Asks the agent to stop a waiting run, and returns the status and whether the run was stopped. */
 async function stop(headers: Record<string, string>, origin = url) {

@@ -1,7 +1,7 @@
 // Assembles what an agent needs for runs that use files, scripts, secrets, setup or teardown, or that scrape the
 // target. Other runs never load this file.
 
-import type { MemberRecord } from "../../core/records.ts";
+import type { MemberRecord, RunSpec } from "../../core/records.ts";
 import { setupDataOf } from "../../core/runs/renewal-record.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
@@ -13,7 +13,6 @@ import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
 import { observe } from "../observe/observer.ts";
-import { ownCodeOf } from "../own-script.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
@@ -23,6 +22,7 @@ import { SetupResults } from "./setup-results.ts";
 export interface SupportOptions extends Omit<RunWorkOptions, "preparations" | "setupResults"> {
   readonly config: CheckedConfig;
   readonly network: Network;
+  ownCodeFor(run: RunSpec): BlobRef | null;
 }
 
 export class RunSupport {
@@ -51,7 +51,6 @@ export class RunSupport {
       dataOf: (run) => machine.runs.get(run)?.control.setup?.result?.data ?? null,
       newestOf: (run) => setupDataOf(machine.runs.get(run)?.control ?? {}),
     });
-    const ownCodeFor = ownCodeOf(config.planAtStart);
     this.preparations = new Preparations({
       setupResults: this.setupResults,
       store: this.store,
@@ -64,7 +63,7 @@ export class RunSupport {
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
       ownCodeFor: (id) => {
         const run = shell.machine.runs.get(id);
-        return run === undefined ? null : ownCodeFor(run.spec);
+        return run === undefined ? null : options.ownCodeFor(run.spec);
       },
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });

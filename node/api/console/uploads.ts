@@ -39,7 +39,13 @@ export function uploadRoutes(server: FastifyInstance, agent: () => Agent): void 
     const upload = await uploadOf(request, reply, agent());
     const loaded = await (await loader()).load(upload, (valid, folder) => storeFiles(agent(), valid, folder));
     if (!loaded.ok) return reply.code(422).send({ error: "the run was not started", faults: loaded.faults });
-    const published = await agent().publish(loaded.document!, idempotencyKeyOf(request), null, [], userOf(request));
+    const published = await agent().commands.publish(
+      loaded.document!,
+      idempotencyKeyOf(request),
+      null,
+      [],
+      userOf(request),
+    );
     if (published.ok) return reply.code(201).send(publishedBody(agent(), published));
     // Drop the line and column numbers: they refer to the plan as generated from the upload, not to the user's file.
     const faults = published.faults.map(({ message }) => ({ message }));

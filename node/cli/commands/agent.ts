@@ -89,7 +89,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
 async function untilIdle(agent: Agent, idleMs: number, signal: AbortSignal): Promise<void> {
   for (let sinceMs = performance.now(); performance.now() - sinceMs < idleMs;) {
     await sleep(1000, undefined, { signal });
-    const runs = agent.runs();
+    const runs = agent.results.runs();
     if (runs.length === 0 || !runs.every(hasEnded)) sinceMs = performance.now();
   }
 }

@@ -79,17 +79,17 @@ function localSource(agent: Agent, run: string): RunSource {
   const members = async () => agent.members();
   return {
     run,
-    summary: followingSeries((...known) => agent.summary(run, ...known)),
-    logs: (after) => agent.logs(run, after),
-    setupData: () => agent.setupData(run),
+    summary: followingSeries((...known) => agent.results.summary(run, ...known)),
+    logs: (after) => agent.results.logs(run, after),
+    setupData: () => agent.results.setupData(run),
     samples: { members, read: (...which) => agent.samples.read(run, ...which) },
     messages: {
       members,
       exchange: (...which) => agent.messages.exchange(run, ...which),
       open: (...which) => agent.messages.open(run, ...which),
     },
-    keepVerdict: async (verdict) => void (await agent.judge(run, verdict)),
-    stop: (options) => agent.stop(run, options),
+    keepVerdict: async (verdict) => void (await agent.results.judge(run, verdict)),
+    stop: (options) => agent.commands.stop(run, options),
     ending: agent.untilOver(run),
   };
 }

@@ -23,7 +23,7 @@ export async function publishOn(
   blobs: ReadonlyMap<string, Uint8Array>,
 ): Promise<string> {
   for (const bytes of blobs.values()) await agent.addBlob(bytes);
-  const published = await agent.publish(text, null);
+  const published = await agent.commands.publish(text, null);
   if (!published.ok) throw new PlanError(file, published.faults);
   return published.run.spec.id;
 }

@@ -48,8 +48,8 @@ it("an Artillery file whose host the agent does not allow is refused before the 
 });
 
 it("a test that the swarm knows by its hash is published again without this machine's authorities", async (t) => {
-  const publish = served.agent.publish.bind(served.agent);
-  t.mock.method(served.agent, "publish", async (...all) =>
+  const publish = served.agent.commands.publish.bind(served.agent.commands);
+  t.mock.method(served.agent.commands, "publish", async (...all) =>
     JSON.stringify(all).includes(AUTHORITIES) ? { ok: false, faults: [KEY_REUSED] } : publish(...all),
   );
   const io = new FakeIo({ SSL_CERT_FILE: write("authority.pem", CERTIFICATE) });
@@ -72,7 +72,7 @@ for (const [release, protocolLevel, source, message] of [
   it(`an agent of release ${release} is not given a script that it would accept and run wrongly`, async (t) => {
     const [self] = served.agent.members();
     t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel }]);
-    const publish = t.mock.method(served.agent, "publish");
+    const publish = t.mock.method(served.agent.commands, "publish");
     const { code, err } = await runCli(["publish", write("old.js", source), "--to", served.apiUrl]);
     assert.match(err, message);
     assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
@@ -90,7 +90,7 @@ it("a large file is uploaded only if the agent lacks it", async (t) => {
     { env: {} },
   );
   assert.ok(plan.ok, JSON.stringify(plan.diagnostics));
-  t.mock.method(served.agent, "publish", async () => ({ ok: false, faults: [KEY_REUSED] }));
+  t.mock.method(served.agent.commands, "publish", async () => ({ ok: false, faults: [KEY_REUSED] }));
   const uploads = () => calls.mock.calls.filter(({ arguments: [{ method }] }) => method === "PUT").length;
   for (const round of ["first", "second"]) {
     await assert.rejects(publishPlan(client, { file: "large.yml", plan, key: null, operator: null }, new FakeIo()));
@@ -104,7 +104,7 @@ for (const [why, refusal, advises] of [
   ["no scripts", { faults: [{ ...KEY_REUSED, message: "it runs no scripts" }] }, true],
 ])
   it(`a refusal with "${why}" ${advises ? "advises" : "does not advise"} allowScripts`, async (t) => {
-    t.mock.method(served.agent, "publish", async () => ({ ok: false, ...refusal }));
+    t.mock.method(served.agent.commands, "publish", async () => ({ ok: false, ...refusal }));
     const { err } = await runCli(["publish", write("script.js", "export default () => {};"), "--to", served.apiUrl]);
     assert.match(err, RegExp(`${why}.*Nothing was started`, "s"));
     assert.equal(err.includes("allowScripts"), advises, err);

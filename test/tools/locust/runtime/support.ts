@@ -60,7 +60,7 @@ export async function startOwnAgent(config = {}) {
     logLevel: "silent",
     ...config,
   });
-  return { ...running, stop: (run) => running.agent.stop(run) };
+  return { ...running, stop: (run) => running.agent.commands.stop(run) };
 }
 
 export function publish({ agent }, locust, rest = {}) {
@@ -75,7 +75,7 @@ export async function finalSummary({ agent }, run) {
     "the end of the run",
     async () => {
       await new Promise((done) => setTimeout(done, 100));
-      const summary = await agent.summary(run);
+      const summary = await agent.results.summary(run);
       return !["scheduled", "running"].includes(summary.state) && summary;
     },
     180_000,
@@ -83,7 +83,7 @@ export async function finalSummary({ agent }, run) {
 }
 
 export async function logOf({ agent }, run) {
-  return (await agent.logs(run, 0)).lines.map(({ level, text }) => `${level} ${text}`).join("\n");
+  return (await agent.results.logs(run, 0)).lines.map(({ level, text }) => `${level} ${text}`).join("\n");
 }
 
 /** `during` is awaited while the run lasts. */

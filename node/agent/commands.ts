@@ -1,0 +1,259 @@
+// Carries out what a user asks of the swarm: publishing a plan, stopping a run and changing its rate.
+
+import type { PlanDiagnostic } from "../common/diagnostic.ts";
+import { isJoinKey } from "../common/join-key.ts";
+import type { Reply } from "../core/events.ts";
+import type { RunRecord } from "../core/records.ts";
+import { needsPreparation } from "../core/runs/phase-record.ts";
+import { LoadEngine } from "../engine/engine.ts";
+import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
+import { TargetGuard } from "../net/guard.ts";
+import { phaseTimeoutMs } from "../plan/phase-limits.ts";
+import { requiredLevel } from "../plan/required-level.ts";
+import { notRunnable } from "../plan/runnable.ts";
+import type { Ramp } from "../plan/schedule/scaling.ts";
+import type { Plan } from "../plan/types.ts";
+import type { Operators } from "../wire/permit.ts";
+import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
+import { rememberPlan, withLevel } from "../wire/runs.ts";
+import type { CheckedConfig } from "./config/config.ts";
+import { type Logger } from "./log.ts";
+import { memberViews } from "./member-view.ts";
+import { PendingLoad } from "./pending-load.ts";
+import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
+import { readPlan } from "./read-plan.ts";
+import {
+  KEY_REUSED,
+  KEY_SPENT,
+  needsUpgrade,
+  NoQuorumError,
+  notScaled,
+  TOO_LARGE,
+  TOO_MANY_RUNS,
+  unexpected,
+} from "./refusals.ts";
+import type { Results } from "./results.ts";
+import type { RunSupport } from "./runs/support.ts";
+import { SwarmClock } from "./runtime/clock.ts";
+import { Shell } from "./runtime/shell.ts";
+import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
+import { runToJoin, survivingRun } from "./surviving-run.ts";
+import { refusedTargets } from "./target-check.ts";
+import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
+
+/** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
+const START_LEAD_MS = 2000;
+/** The longest start delay that slow-starting load threads can cause. It keeps one stall from delaying a run further. */
+const MAX_START_LEAD_MS = 10_000;
+/**
+ * A solo agent starts a run this long after its publication, unless its load threads precompile first. The threads are
+ * already running, so a few turns of the event loop are enough.
+ */
+const SOLO_START_LEAD_MS = 20;
+/** The load threads get this long to receive the result of `setup`. A lower value could drop the first iteration. */
+const LEAD_AFTER_SETUP_MS = 400;
+
+export function startLeadMsOf({ listen }: CheckedConfig): number {
+  return listen === null ? SOLO_START_LEAD_MS : START_LEAD_MS;
+}
+
+export type Published =
+  | {
+      readonly ok: true;
+      readonly run: RunRecord;
+      readonly created: boolean;
+      readonly warnings: readonly PlanDiagnostic[];
+    }
+  /** `needsUpgrade` is true if the plan is valid, but some members are too old for it. */
+  | {
+      readonly ok: false;
+      readonly faults: readonly PlanDiagnostic[];
+      readonly needsZones?: true;
+      readonly needsUpgrade?: true;
+    };
+
+export interface CommandsOptions {
+  readonly config: CheckedConfig;
+  readonly shell: Shell;
+  readonly clock: SwarmClock;
+  readonly engine: LoadEngine;
+  readonly guard: TargetGuard;
+  readonly operators: Operators;
+  readonly pending: PendingLoad;
+  readonly results: Results;
+  readonly log: Logger;
+  support(): Promise<RunSupport>;
+}
+
+export class Commands {
+  readonly #options: CommandsOptions;
+  readonly #shell: Shell;
+  readonly #clock: SwarmClock;
+
+  constructor(options: CommandsOptions) {
+    this.#options = options;
+    this.#shell = options.shell;
+    this.#clock = options.clock;
+  }
+
+  /**
+   * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
+   * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
+   * and a NoQuorumError if the run would be new and no quorum responds. `origins` lists the origins that a script is
+   * known to send requests to. Throws TARGET_REFUSED if one of them is not allowed. `after` is the run that this one
+   * continues, so that a stop between the two holds.
+   */
+  async publish(
+    text: string,
+    key: string | null,
+    permit: string | null = null,
+    origins: readonly string[] = [],
+    by?: string,
+    after: string | null = null,
+  ): Promise<Published> {
+    const { config, guard, operators } = this.#options;
+    const parsed = await readPlan(text);
+    if (!parsed.ok) return parsed;
+    const refused = await refusedTargets(parsed.plan, origins, guard, config.zone);
+    const faults = [...notRunnable(parsed.plan), ...refused];
+    if (faults.length > 0) return { ok: false, faults };
+    const { level, features } = requiredLevel(parsed.plan);
+    if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
+      return { ok: false, faults: [TOO_LARGE] };
+    const warnings = [
+      ...parsed.warnings,
+      ...this.#overVuLimit(parsed.plan),
+      ...zoneWarnings(parsed.plan, memberViews(this.#shell.machine)),
+    ];
+    const hash = planHash(parsed.document);
+    const request = { plan: parsed.plan, planHash: hash, key, permit };
+    checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
+    const hasNeeds = needsPreparation({ ...parsed, level });
+    const unready = hasNeeds ? await (await this.#options.support()).preparations.beforePublishing(request) : [];
+    if (unready.length > 0) return { ok: false, faults: unready };
+    const threadsLeadMs = await this.#preload(parsed.plan);
+    // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
+    const nowMs = this.#clock.nowMs();
+    const hashOfKey = checkPublishRequest(request, operators, nowMs, startLeadMsOf(config));
+    const joins = permit === null && isJoinKey(key);
+    const active = runToJoin(this.#shell.machine.runs.active(nowMs), request);
+    if (active !== undefined) return { ok: true, run: active, created: false, warnings };
+    const reply = await this.#shell.request({
+      kind: "publish",
+      joins,
+      by,
+      plan: parsed.plan,
+      document: parsed.document,
+      planHash: hash,
+      keyHash: hashOfKey,
+      leadMs: Math.max(
+        threadsLeadMs,
+        this.#options.engine.leadMs(parsed.plan),
+        phaseTimeoutMs(parsed.plan, "setup") === null ? 0 : LEAD_AFTER_SETUP_MS,
+      ),
+      needsQuorum: true,
+      level,
+      ...(permit === null ? {} : { permit }),
+    });
+    if (reply.kind !== "published") return this.#refusalOf(reply, features);
+    if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
+    rememberPlan(hash, reply.run.spec.plan);
+    if (after !== null && reply.created) await this.#options.pending.follow(after, reply.run.spec.id);
+    const askMembers = () => this.#options.results.gather(reply.run.spec.id);
+    const { run, created } = joins
+      ? await survivingRun(reply, this.#shell.machine.runs, askMembers, () => this.#clock.nowMs())
+      : reply;
+    return { ok: true, run, created, warnings };
+  }
+
+  /** Stops one run, or every run if `run` is "all". Throws RUN_UNKNOWN. */
+  async stop(run: string, options: StopOptions = {}): Promise<Stopped> {
+    const [ofRuns, pending] = await Promise.all([
+      stopRuns(this.#shell, run, options, this.#clock.nowMs()),
+      run === "all" ? this.#options.pending.stop(options) : null,
+    ]);
+    if (ofRuns === null) throw this.#options.results.unknownRun(run);
+    const both = (key: "stopped" | "unreached"): string[] => [
+      ...ofRuns[key],
+      ...new Set(pending?.[key]).difference(new Set(ofRuns[key])),
+    ];
+    return { ...ofRuns, stopped: both("stopped"), unreached: both("unreached") };
+  }
+
+  /** The last stop of all runs that came while the plan of `--publish` had no run. */
+  get stopOfOwnPlan(): StopOptions | undefined {
+    return this.#options.pending.stopOfOwnPlan;
+  }
+
+  /**
+   * Sets the rate of a run to `factor` times its planned rate. Resolves to the time at which the change takes effect,
+   * or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING or UNREACHABLE.
+   */
+  async scale(
+    run: string,
+    factor: number,
+    by?: string,
+    ramp?: Omit<Ramp, "from">,
+  ): Promise<{ readonly fromMs: number | null }> {
+    checkFactor(this.#options.results.recordOf(run), factor, this.#options.operators);
+    const reply = await this.#shell.request({ kind: "scale", run, factor, ramp, by });
+    if (reply.kind === "unknownRun") throw this.#options.results.unknownRun(run);
+    if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");
+    if (reply.kind === "notScaled") throw notScaled(run, reply.because);
+    if (reply.kind !== "scaled") throw unexpected(reply);
+    this.#options.log.info({ run, factor }, "the rate of a run was changed");
+    return reply;
+  }
+
+  /** Ramps a run to `vus` VUs in the whole swarm and keeps it there. Throws the same errors as `scale`. */
+  async ramp(
+    run: string,
+    vus: number,
+    spawnRate: number,
+    by?: string,
+  ): Promise<{ factor: number; fromMs: number | null }> {
+    const { factor, ramp } = rampOf(this.#options.results.recordOf(run), vus, spawnRate, this.#clock.nowMs());
+    return { factor, fromMs: (await this.scale(run, factor, by, ramp)).fromMs };
+  }
+
+  /**
+   * Returns the factor that brings a run to a number of VUs, or of iterations per second, in the whole swarm. Throws
+   * RUN_UNKNOWN or RUN_FIXED.
+   */
+  factorFor(run: string, level: Parameters<typeof factorOf>[1]): number {
+    return factorOf(this.#options.results.recordOf(run), level, this.#clock.nowMs());
+  }
+
+  #refusalOf(reply: Reply, features: readonly string[]): Published {
+    if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
+    if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
+    if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
+    if (reply.kind === "missingZones")
+      return { ok: false, faults: [zonesRefusal(reply.zones, memberViews(this.#shell.machine))], needsZones: true };
+    if (reply.kind !== "needsUpgrade") throw unexpected(reply);
+    const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
+    return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
+  }
+
+  /**
+   * Starts this agent's load threads and loads the plan's libraries in them, so that the first iterations start on
+   * time. Returns how long the other members need to do the same. On a busy machine that exceeds `START_LEAD_MS`.
+   */
+  async #preload(plan: Plan): Promise<number> {
+    const beforeMs = this.#clock.localMs();
+    await this.#options.engine.preloadFlows(plan);
+    const othersMs = this.#shell.machine.view().members.length > 1 ? 2 * (this.#clock.localMs() - beforeMs) : 0;
+    return Math.min(MAX_START_LEAD_MS, othersMs);
+  }
+
+  /** Warns if the plan has more VUs than the members can hold. Skips the check while `minAgents` is not yet reached. */
+  #overVuLimit(plan: Plan): PlanDiagnostic[] {
+    const members = memberViews(this.#shell.machine);
+    if (members.length < plan.start.minAgents) return [];
+    const message = vuLimitWarning(
+      plan,
+      members.reduce((threads, { weight }) => threads + Math.ceil(weight), 0),
+    );
+    return message === null ? [] : [{ path: "scenarios", line: 1, column: 1, message }];
+  }
+}
