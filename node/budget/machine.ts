@@ -20,7 +20,7 @@ export class Machine implements Limits {
   readonly files: number;
   readonly #read: ReadText;
   readonly #totalBytes: number;
-  /** The groups that had a limit at the start, each with the latest one that could be read. */
+  /** Each group has its latest limit that could be read. One without a limit may get one later. */
   readonly #limits: Map<MemoryGroup, number>;
 
   constructor(read: ReadText = readText, totalBytes = totalmem()) {
@@ -28,8 +28,7 @@ export class Machine implements Limits {
     const groups = [...v2.map((folder) => groupOfV2(folder, read)), ...v1.map((folder) => groupOfV1(folder, read))];
     this.#read = read;
     this.#totalBytes = totalBytes;
-    const limits = groups.map((group) => [group, group.limitBytes()] as const);
-    this.#limits = new Map(limits.filter(([, limitBytes]) => limitBytes < totalBytes));
+    this.#limits = new Map(groups.map((group) => [group, group.limitBytes() || Infinity]));
     this.memoryBytes = Math.min(totalBytes, ...this.#limits.values());
     this.files = sumOf(read("/proc/self/limits"), "Max open files") || Number.POSITIVE_INFINITY;
   }
@@ -37,10 +36,11 @@ export class Machine implements Limits {
   /** `ownBytes` is the resident memory of the agent's processes, which stands in for what cannot be read. */
   freeBytes(ownBytes: number): number {
     const availableBytes = 1024 * sumOf(this.#read("/proc/meminfo"), "MemAvailable:", "SwapFree:");
-    // Kubernetes, Docker and systemd can change a limit without a restart.
+    // Kubernetes, Docker and systemd can set or change a limit without a restart.
     for (const [group, lastBytes] of this.#limits) this.#limits.set(group, group.limitBytes() || lastBytes);
     this.memoryBytes = Math.min(this.#totalBytes, ...this.#limits.values());
-    const inGroups = Array.from(this.#limits, ([group, limitBytes]) => limitBytes - (group.usedBytes() || ownBytes));
+    const limited = [...this.#limits].filter(([, limitBytes]) => limitBytes < this.#totalBytes);
+    const inGroups = limited.map(([group, limitBytes]) => limitBytes - (group.usedBytes() || ownBytes));
     return Math.min(this.#totalBytes - ownBytes, Number.isNaN(availableBytes) ? Infinity : availableBytes, ...inGroups);
   }
 }

@@ -63,6 +63,19 @@ test("a limit that changes is followed, and one that cannot be read stays", () =
   }
 });
 
+for (const [what, first] of [
+  ["had no limit", "max\n"],
+  ["had no memory controller", ""],
+])
+  test(`a limit is followed in a group that ${what} at the start`, () => {
+    const limit = "/sys/fs/cgroup/memory.max";
+    const files = { "/proc/self/cgroup": "0::/\n", [limit]: first };
+    const machine = machineOf(files);
+    assert.deepEqual([machine.freeBytes(500), machine.memoryBytes], [TOTAL_BYTES - 500, TOTAL_BYTES]);
+    files[limit] = "2000\n";
+    assert.deepEqual([machine.freeBytes(500), machine.memoryBytes], [1500, 2000]);
+  });
+
 test("a container with its own cgroup namespace counts tmpfs and socket buffers, but not its page cache", () => {
   const stat = `anon 2000,file 5000,kernel 400,kernel_stack 50,sock 600,shmem 1000,file_mapped 700,anon_thp 9,shmem_thp 9,
     inactive_anon 2900,active_anon 100,inactive_file 3000,active_file 1000,slab_reclaimable 200,slab_unreclaimable 90,`;
