@@ -1,7 +1,7 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../budget/limits.ts";
-import { AGENT_MIB, MIB, minLimitsFor } from "../../budget/sizes.ts";
+import { AGENT_MIB, defaultMemoryMiB, MIB, minLimitsFor } from "../../budget/sizes.ts";
 import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
 import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
@@ -56,6 +56,8 @@ export interface Capacity {
     readonly connections: number;
     readonly usedMemoryMiB: number;
     /** The agent's memory limit should be at least this high. */
+    readonly minMemoryMiB: number;
+    /** The limit that `up --for` gives such an agent: its usual one, unless the test needs more. */
     readonly memoryMiB: number;
     readonly megabitsPerSecond: number;
   };
@@ -91,12 +93,14 @@ const WORKER_STEP_KIB = 20;
 
 export function capacityFor(workload: Workload, machines: Machines, push: PushSettings = {}): Capacity {
   const { demand, cost, tlsKiB, steps, maxWorkers } = workload;
-  const workers = Math.min(Math.max(1, machines.nodeCores - RESERVED_CORES), maxWorkers ?? Infinity);
+  const cores = Math.max(1, machines.nodeCores - RESERVED_CORES);
+  const workers = Math.min(cores, maxWorkers ?? Infinity);
   const agents = machines.nodes ?? minAgentsFor(workload, machines, workers);
   const limits = limitsOf(workload, machines, workers, agents).sort((a, b) => b.used - a.used);
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
   const iterationsKiB = (cost.vuKiB * demand.vus + tlsKiB * demand.connections) / agents;
   const memoryMiB = AGENT_MIB + cost.runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
+  const minMemoryMiB = Math.ceil(Math.max(memoryMiB / HEADROOM, minLimitsFor(workers).memoryBytes / MIB) / 128) * 128;
   return {
     agents,
     workers,
@@ -105,7 +109,8 @@ export function capacityFor(workload: Workload, machines: Machines, push: PushSe
       requestsPerSecond: demand.requestsPerSecond / agents,
       connections: demand.connections / agents,
       usedMemoryMiB: Math.ceil(memoryMiB),
-      memoryMiB: Math.ceil(Math.max(memoryMiB / HEADROOM, minLimitsFor(workers).memoryBytes / MIB) / 128) * 128,
+      minMemoryMiB,
+      memoryMiB: Math.max(minMemoryMiB, defaultMemoryMiB(cores)),
       megabitsPerSecond: megabits(demand, machines) / agents,
     },
     metrics: pushesOf({ ...push, agents, workers, test: workload }),

@@ -27,11 +27,14 @@ export function sizeInPatch(patch: Fields | undefined, given: Partial<Settings>)
     return amount;
   };
   const [cpu, memory] = [amountsIn(patch, "cpu"), amountsIn(patch, "memory")];
-  const millicores = read("cpu", cpu.request, given.millicores) ?? cpu.limit;
+  // A patch that only lowers the request leaves the limit of --cpu, and with it the load threads.
+  const isLowered = cpu.limit === undefined && (cpu.request ?? Infinity) < (given.millicores ?? 0);
+  const limit = isLowered && { limitMillicores: 1000 * Math.ceil(given.millicores! / 1000) };
+  const millicores = read("cpu", cpu.request, isLowered ? undefined : given.millicores) ?? cpu.limit;
   const memoryMiB = read("memory", memory.limit ?? memory.request, given.memoryMiB);
   if ((millicores ?? 0) > (cpu.limit ?? Infinity))
     throw usageError("--patch limits the CPU to less than the agents request", "Raise the limit, or request less.");
-  return { ...(millicores && { millicores }), ...(memoryMiB && { memoryMiB }) };
+  return { ...(millicores && { millicores }), ...limit, ...(memoryMiB && { memoryMiB }) };
 }
 
 /** Returns the settings with a size that the namespace allows for so many agents. @throws LoadswarmError UNREACHABLE */

@@ -116,8 +116,9 @@ export async function runOneTest(
   const { context } = kubectl.place;
   const to = ["--to", swarm.address, ...(context === null ? [] : ["--kube-context", context])];
   const words = argv.toSpliced(argv.includes("--") ? argv.indexOf("--") : argv.length, 0, ...to);
-  const code = await Promise.race([interrupted.promise, cli(words, { ...io, onInterrupt, ownSwarm })]);
+  const ofCommand = await Promise.race([interrupted.promise, cli(words, { ...io, onInterrupt, ownSwarm })]);
   removal = new AbortController();
+  const code = isInterrupted ? ofCommand : await swarm.exitCodeFor(ofCommand);
   await swarm.end(code, isInterrupted, join(logFolder, `${swarm.name}.log`), removal.signal).finally(undo);
   return code;
 }

@@ -3,7 +3,7 @@
 import { checkAllowEntry } from "../../agent/config/config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
 import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
-import { defaultMemoryMiB } from "../../budget/sizes.ts";
+import { defaultMemoryMiB, MIB, threadsWithin } from "../../budget/sizes.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
@@ -21,7 +21,8 @@ import { SECRET_NAMES } from "./keys.ts";
 import { checkImage, checkObjectName } from "./names.ts";
 import { type Fields, manifest } from "./objects.ts";
 import { givenPlacement, type Placement } from "./placement.ts";
-import { readPatch } from "./pod-patch.ts";
+import { agentIn, readPatch } from "./pod-patch.ts";
+import { amountsIn } from "./resource-policies.ts";
 import { givenSite, type Site } from "./sites.ts";
 
 /** The settings are stored in the cluster as JSON, so fields may be added but not renamed or removed. */
@@ -32,7 +33,7 @@ export interface Settings extends Site, Placement, PushSettings {
   /** The size of the Deployment. If `isDaemonSet` is true, the Deployment runs in addition to the DaemonSet. */
   readonly replicas: number;
   readonly millicores: number;
-  /** The CPU limit, if the namespace does not allow the usual one. */
+  /** The CPU limit, if the namespace does not allow the usual one, or if the patch has lowered the request. */
   readonly limitMillicores?: number | undefined;
   readonly memoryMiB: number;
   /** The user's patch of the pod template. */
@@ -125,9 +126,29 @@ function checkSecret(name: string): string {
 }
 
 /** Returns the memory of agents that get more cores without --memory. It is never lowered, since a user may have set it. */
-export function memoryFor(millicores: number, earlier: Settings): number {
-  const hasMoreCores = millicores > Math.max(earlier.millicores, DEFAULTS.millicores);
-  return Math.max(earlier.memoryMiB, hasMoreCores ? defaultMemoryMiB(millicores / 1000) : 0);
+export function memoryFor(settings: Settings, earlier: Settings): number {
+  const threads = threadsOf(settings);
+  const hasMore = threads > Math.max(threadsOf(earlier), threadsOf(DEFAULTS));
+  return Math.max(earlier.memoryMiB, hasMore ? defaultMemoryMiB(threads) : 0);
+}
+
+/** Returns the load threads that each agent is asked for: one for each core of its limit, unless the patch sets them. */
+function threadsOf(settings: Settings): number {
+  const agent = agentIn(settings.patch);
+  const stated = Number(agent?.["env"]?.find(({ name }: Fields) => name === "LOADSWARM_WORKERS")?.value);
+  if (stated >= 1) return stated;
+  const usual = agent?.["resources"]?.limits?.cpu === null ? settings.millicores : cpuLimitOf(settings);
+  return Math.ceil((amountsIn(settings.patch, "cpu").limit ?? usual) / 1000);
+}
+
+/** Returns a warning if the agents' memory holds fewer load threads than they are asked for. */
+export function threadLines(settings: Settings): string[] {
+  const { memoryMiB } = settings;
+  const wanted = threadsOf(settings);
+  const threads = threadsWithin({ memoryBytes: memoryMiB * MIB, files: Infinity }, wanted);
+  if (threads === wanted) return [];
+  const advice = `give them ${defaultMemoryMiB(wanted)} MiB with --memory or in the patch, or give them fewer cores`;
+  return [`warning: with ${memoryMiB} MiB, each agent starts only ${threads} of ${wanted} load threads; ${advice}`];
 }
 
 /** The usual limit is in whole cores, because a fraction throttles a load thread in the middle of a request. */
@@ -147,7 +168,7 @@ function givenPushes(values: Invocation<"up">["values"]): PushSettings {
 
 /** Describes how many metrics the agents push, because receivers have quotas. Returns [] if remote write is off. */
 export function pushLines(settings: Settings, agents: number, test?: PushingSwarm["test"]): string[] {
-  const workers = Math.ceil(settings.millicores / 1000);
+  const workers = threadsOf(settings);
   return settings.remoteWriteUrl === "" ? [] : [pushesSentence({ ...settings, agents, workers, test })];
 }
 
@@ -215,7 +236,7 @@ export function sizeFor(
   const remedy = `of these flags, up takes only --measured; add the others to "${estimate}", and give its result with --agents and --memory`;
   for (const note of [...notes, ...(measured === null ? [remedy] : []), ...pushLines(settings, agents, workload)])
     io.stderr.write(`  note: ${printable(note)}\n`);
-  const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
+  const memoryMiB = Math.max(settings.memoryMiB, perAgent.minMemoryMiB);
   return { replicas: agents, memoryMiB, ...programFor(plan) };
 }
 
@@ -228,5 +249,7 @@ export function programFor(plan: Plan): Partial<Settings> {
 export function described(settings: Settings): string {
   const { isDaemonSet, replicas, millicores, memoryMiB } = settings;
   const agents = isDaemonSet ? "an agent on each labelled node" : replicas === 1 ? "1 agent" : `${replicas} agents`;
-  return `${agents} (${imageOf(settings)}, ${millicores / 1000} CPU, ${memoryMiB} MiB)`;
+  const threads = threadsOf(settings);
+  const cpu = `${millicores / 1000} CPU${threads === Math.ceil(millicores / 1000) ? "" : ` for ${threads} load threads`}`;
+  return `${agents} (${imageOf(settings)}, ${cpu}, ${memoryMiB} MiB)`;
 }

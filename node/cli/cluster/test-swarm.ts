@@ -25,7 +25,7 @@ import { checkPatched, list, RESOURCES, send, untilGone } from "./namespace.ts";
 import type { KubeObject } from "./objects.ts";
 import { POLICY_HINT } from "./pod-patch.ts";
 import { shortageOf, untilOneSwarm } from "./rollout.ts";
-import { described, type Settings } from "./settings.ts";
+import { described, type Settings, threadLines } from "./settings.ts";
 import { fitSysctls } from "./sysctls.ts";
 import { DEADLINE_MARGIN_SECONDS, NAME_LABEL, testObjects } from "./test-objects.ts";
 
@@ -50,6 +50,7 @@ export class TestSwarm {
   /** This is null until the agents are one swarm. */
   #directory: Directory | null = null;
   #creation: Promise<void> | null = null;
+  #hasJob = false;
   #createdAtMs = 0;
   #deadlineSeconds = DEADLINE_MARGIN_SECONDS;
   #runEndsAtMs = 0;
@@ -79,6 +80,7 @@ export class TestSwarm {
     if (settings.patch !== undefined) await checkPatched(kubectl, objects);
     signal.throwIfAborted();
     this.#note(`starting ${described(settings)} as ${this.name} in ${placeText(kubectl.place)}`);
+    for (const line of threadLines(settings)) this.#note(line);
     await (this.#creation = this.#create(objects));
     void this.#every(DECIDE_MS, () => this.#renew());
     this.#agents = settings.replicas;
@@ -98,6 +100,22 @@ export class TestSwarm {
     this.#summary = summary;
     this.#note = note;
     if (summary.endsWithinSeconds !== undefined) this.#runEndsAtMs = Date.now() + 1000 * summary.endsWithinSeconds;
+  }
+
+  /**
+   * Returns 105 in place of a command's `code` if the command has lost its swarm because someone deleted the Job, as
+   * `stop --all` does. The command cannot tell that from an outage, since the swarm's objects vanish in any order.
+   */
+  async exitCodeFor(code: number): Promise<number> {
+    if (!this.#hasJob || code === EXIT.pass || code === EXIT.stoppedByPerson || this.#hasResult(code)) return code;
+    const isPastDeadline = Date.now() >= this.#createdAtMs + 1000 * this.#deadlineSeconds;
+    if (isPastDeadline || (await jobDeletion(this.#kubectl, this.name)) === null) return code;
+    this.#say(`the test was stopped: someone has deleted its Job ${this.name}, as \`loadswarm stop --all\` does`);
+    return EXIT.stoppedByPerson;
+  }
+
+  #hasResult(code: number): boolean {
+    return this.#summary !== null && hasEnded(this.#summary) && code !== EXIT.unreachable;
   }
 
   /**
@@ -125,8 +143,7 @@ export class TestSwarm {
   async #mayHoldResult(code: number): Promise<boolean> {
     const directory = this.#directory;
     const isLost = code === EXIT.unreachable;
-    const hasResult = this.#summary !== null && hasEnded(this.#summary) && !isLost;
-    if (directory === null || code === EXIT.pass || hasResult) return false;
+    if (directory === null || code === EXIT.pass || this.#hasResult(code)) return false;
     const mayHaveRun = fetchRuns(new FailoverClient(async () => directory)).then(
       (runs) => runs.some((run) => isLost || !hasEnded(run)),
       (error: unknown) => !(error instanceof NoAgentsError),
@@ -177,6 +194,7 @@ export class TestSwarm {
     const ownerReferences = [
       { apiVersion: job["apiVersion"], kind: job.kind, name: this.name, uid: await create([job]) },
     ];
+    this.#hasJob = true;
     await create(owned.map((object) => ({ ...object, metadata: { ...object.metadata, ownerReferences } })));
   }
 

@@ -42,6 +42,7 @@ import {
   pushLines,
   type Settings,
   sizeFor,
+  threadLines,
 } from "../cluster/settings.ts";
 import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
@@ -87,7 +88,11 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
     const { settings } = await settingsOf(invocation, { namespace, context: values["kube-context"] }, given);
     const objects = swarmObjects(namespace, settings, "(made by loadswarm up)");
     io.stdout.write(yamlOf([namespaceFor(namespace, settings), ...objects]));
-    say(`dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}`, ...pushesOf(settings));
+    say(
+      `dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}`,
+      ...threadLines(settings),
+      ...pushesOf(settings),
+    );
     return EXIT.pass;
   }
   const kubectl = await Kubectl.open(namespace, values["kube-context"], io);
@@ -119,6 +124,7 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
   say(
     `${change === null ? "starting" : "updating"} ${described(settings)} in ${placeText(place)}`,
     ...changes,
+    ...threadLines(settings),
     ...pushesOf(settings),
   );
   if (settings.allowTargets.length === 0) warn("the agents may load no target until you give --allow-target", io);
@@ -233,7 +239,7 @@ async function settingsOf(
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
   const asked = { ...given, ...sizeInPatch({ ...before, ...given }.patch, given) };
   const earlier = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before };
-  const memoryMiB = memoryFor(asked.millicores ?? earlier.millicores, earlier);
+  const memoryMiB = memoryFor({ ...earlier, ...asked }, earlier);
   const usual = { ...earlier, memoryMiB, replicas, ...asked };
   checkSite(usual);
   const replaced = own.filter(({ kind, status }) => kind === "Pod" && !/Failed|Succeeded/.test(status?.phase));

@@ -12,5 +12,9 @@ export async function jobDeletion(kubectl: Kubectl, name: string): Promise<NoAge
     .catch(() => null);
   if (jobs === null || jobs.items.some(({ metadata }) => metadata.deletionTimestamp === undefined)) return null;
   const message = `the Job ${name} is gone from ${placeText(kubectl.place)}, which ends its swarm`;
-  return new NoAgentsError("UNREACHABLE", message, "Start the test again with `loadswarm up --rm`.");
+  return new NoAgentsError(
+    "UNREACHABLE",
+    message,
+    "`loadswarm stop --all` deletes the Job of a test that is starting, and Kubernetes deletes one whose deadline has passed.",
+  );
 }

@@ -108,7 +108,10 @@ export class Sandbox extends SupervisedProcess {
   }
 }
 
-/** Lowers the priority of a sandbox's V8 helper threads, and makes the OOM killer prefer the sandbox to the agent. */
+/**
+ * Lowers the priority of a sandbox's V8 helper threads, and makes the OOM killer prefer the sandbox to the agent. That does
+ * not help in a pod under cgroup v2, where the kernel kills all processes, and only the budget protects the agent.
+ */
 function yieldToAgent(pid: number): void {
   if (process.platform !== "linux") return;
   lowerHelperThreads(pid);

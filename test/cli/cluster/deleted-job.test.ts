@@ -14,6 +14,7 @@ import { Kubectl, KubectlError } from "../../../node/client/kubernetes/kubectl.t
 import { podDirectory } from "../../../node/client/kubernetes/pod-directory.ts";
 import { EXIT } from "../../../node/common/errors.ts";
 import { pod } from "../../client/kubernetes/fake-cluster.ts";
+import { fullSummary } from "../../summary/summaries.ts";
 import { FakeIo } from "../fake-io.ts";
 
 const TOKEN = "a".repeat(40);
@@ -61,7 +62,7 @@ async function swarmAfter(t, change) {
   Object.assign(state, change);
   const follower = new FailoverClient(async () => directory);
   const newcomer = new FailoverClient(() => podDirectory(swarm.address, null, null, io));
-  return { follower, newcomer, end };
+  return { follower, newcomer, end, swarm };
 }
 
 const namesJob = (error) => error instanceof NoAgentsError && /^the Job loadswarm-test-\w+ is gone/.test(error.message);
@@ -70,15 +71,30 @@ for (const job of ["gone", "terminating"])
   for (const secret of ["present", "gone"])
     for (const agent of ["present", "terminating", "gone"])
       it(`removes a swarm whose Job is ${job}, with its Secret ${secret} and its pod ${agent}`, async (t) => {
-        const { follower, newcomer, end } = await swarmAfter(t, { job, secret, pod: agent });
+        const { follower, newcomer, end, swarm } = await swarmAfter(t, { job, secret, pod: agent });
         if (agent === "present") assert.equal((await fetchRuns(follower)).length, 1);
         else await assert.rejects(fetchRuns(follower), namesJob);
         if (secret === "gone") await assert.rejects(fetchRuns(newcomer), namesJob);
+        assert.equal(await swarm.exitCodeFor(EXIT.unreachable), EXIT.stoppedByPerson);
         assert.match(await end(), / is removed\n$/);
       });
 
 for (const change of [{}, { secret: "gone" }, { pod: "terminating" }, { job: "gone", isOffline: true }])
   it(`leaves a swarm whose Job it has not seen gone: ${JSON.stringify(change)}`, async (t) => {
-    const { end } = await swarmAfter(t, change);
+    const { end, swarm } = await swarmAfter(t, change);
+    assert.equal(await swarm.exitCodeFor(EXIT.unreachable), EXIT.unreachable);
     assert.match(await end(), / stays until /);
   });
+
+it("keeps the verdict of a run that had ended before its Job was deleted", async (t) => {
+  const { swarm } = await swarmAfter(t, { job: "gone" });
+  swarm.update(fullSummary(), () => {});
+  assert.equal(await swarm.exitCodeFor(99), 99);
+});
+
+it("does not take a Job for stopped that its deadline has removed", async (t) => {
+  const { swarm } = await swarmAfter(t, { job: "gone" });
+  const tomorrowMs = Date.now() + 86_400_000;
+  t.mock.method(Date, "now", () => tomorrowMs);
+  assert.equal(await swarm.exitCodeFor(EXIT.unreachable), EXIT.unreachable);
+});

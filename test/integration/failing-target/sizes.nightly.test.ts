@@ -83,7 +83,7 @@ function writeTests(url, scenario, { thinkS = 0, bodyBytes = 1, pool = "shared" 
 
 for (const cores of [2, 15, 31, 63])
   it(`an agent of ${cores} cores runs 5,000 VUs with TLS, as plan-capacity predicts`, { skip }, async (t) => {
-    const agent = await startAgent(t, memoryFor(1000 * cores, DEFAULTS), cores);
+    const agent = await startAgent(t, memoryFor({ ...DEFAULTS, millicores: 1000 * cores }, DEFAULTS), cores);
     const misses = [];
     for (const file of ["plan.yaml", "script.js", "plan.yaml", "script.js"]) {
       const { seen, url } = await startTarget(t);
