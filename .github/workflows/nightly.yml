@@ -7,7 +7,21 @@ on:
 permissions:
   contents: read
 jobs:
-  nightly:
+  simulated:
+    # These groups need only Node and judge no real time, so a hosted runner can run them.
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [soak, simulator]
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: 22, cache: npm }
+      - run: npm run test:nightly -- ${{ matrix.group }}
+  system:
     # These tests need the same runner as the system tests of test.yml.
     if: vars.SYSTEM_RUNNER != ''
     runs-on: ${{ vars.SYSTEM_RUNNER }}
@@ -22,8 +36,6 @@ jobs:
           - chaos-long
           - chaos
           - hostile
-          - soak
-          - simulator
           - timing
           - k6-load
           - k6-generated
@@ -42,4 +54,6 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: 22 }
       - run: .ci/nightly ${{ matrix.group }}

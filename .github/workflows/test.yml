@@ -30,29 +30,15 @@ jobs:
       - uses: actions/setup-node@v6
         with: { node-version: 22, cache: npm }
       - run: npm run test:system -- node-only
-  laptop:
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [macos-latest, windows-latest]
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
-        with: { node-version: 22, cache: npm }
-      - name: Install the command, which must fetch its own Node
-        run: |
-          npm install -g "./$(npm pack --silent)"
-          loadswarm --version
-      - run: npm run laptop
   system:
     # The system tests need root, Debian's packages, micromamba, and cgroup v1 for the cluster. No hosted runner has all
-    # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does. A release needs them.
+    # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does.
     if: vars.SYSTEM_RUNNER != '' && github.event_name != 'pull_request'
     runs-on: ${{ vars.SYSTEM_RUNNER }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: 22 }
       - run: .ci/run

@@ -14,7 +14,13 @@ const { version, dependencies, devDependencies } = JSON.parse(read("package.json
 const skipWithout = (missing) => ({ skip: !process.env.CI && (missing ?? false) });
 const IMAGE = "registry.test/team/swarm";
 const github = { GITHUB_SERVER_URL: "https://github.test", GITHUB_REPOSITORY: "team/swarm" };
-const env = { ...process.env, ...github, PATH: PROGRAM_FOLDERS.join(delimiter) };
+const env = {
+  ...process.env,
+  ...github,
+  SYSTEM_RUNNER: "",
+  LAPTOP_RESULT: "failure",
+  PATH: PROGRAM_FOLDERS.join(delimiter),
+};
 const run = (program, args, cwd = ROOT) => execFileSync(program, args, { cwd, env, encoding: "utf8" });
 const folder = temporaryFolder();
 after(() => rmSync(folder, { recursive: true }));
@@ -42,6 +48,10 @@ it("builds a package, a chart that renders and a bill of materials", skipWithout
   const notes = readFileSync(join(folder, "notes.md"), "utf8");
   assert.match(notes, /^\n### /);
   assert.doesNotMatch(notes, /\]\((?!https:|#)/);
+  assert.match(
+    notes,
+    /### Not tested\n\n- The system tests .*\n- .*: `cluster-one-test`, .*`others`, .*\n- .*macOS.*\n$/,
+  );
 });
 
 it("refuses a tag that is not the package's version", skipWithout(helmMissing), () => {
@@ -53,11 +63,13 @@ it("refuses a tag that is not the package's version", skipWithout(helmMissing), 
   assert.deepEqual([status, stderr], [2, `.ci/release: package.json has the version ${version}, and not 99.0.0.\n`]);
 });
 
-it("makes no release without the system and nightly tests", () => {
-  const { jobs } = parse(read(".github/workflows/release.yml"));
-  assert.deepEqual([jobs.release.needs, jobs.test.needs], [["test", "nightly"], "runner"]);
-  const [{ if: condition, run: script }] = jobs.runner.steps;
-  assert.deepEqual([condition, spawnSync("bash", ["-c", script]).status], ["vars.SYSTEM_RUNNER == ''", 1]);
+it("needs only hosted runners for a release, unless another is configured", () => {
+  const jobsOf = (name) => parse(read(`.github/workflows/${name}.yml`)).jobs;
+  for (const job of ["release", "test", "nightly"].flatMap((name) => Object.values(jobsOf(name))))
+    if (job.uses === undefined && job["runs-on"] !== "ubuntu-latest")
+      assert.match(job.if, /^vars\.SYSTEM_RUNNER != ''/);
+  const required = jobsOf("release").release.if.match(/(?<=needs\.)\w+(?=\.result == 'success')/g);
+  assert.deepEqual(required, ["test", "nightly"]);
 });
 
 it(

@@ -65,10 +65,9 @@ it("runs the nightly files, and the nightly tests of other files", () => {
 
 it("leaves no nightly test without a job", () => {
   const groups = Object.keys(NIGHTLY_GROUPS);
-  assert.deepEqual(parse(read(".github/workflows/nightly.yml")).jobs.nightly.strategy.matrix.group, [
-    ...groups,
-    "benchmark",
-  ]);
+  const { jobs } = parse(read(".github/workflows/nightly.yml"));
+  const listed = Object.values(jobs).flatMap(({ strategy }) => strategy.matrix.group);
+  assert.deepEqual(listed.sort(), [...groups, "benchmark"].sort());
   assert.deepEqual(new Set(testFiles("nightly").map((file) => groupOf(file, "nightly"))), new Set(groups));
   const helpers = CODE_FILES.filter((file) => file.startsWith("test/") && !file.endsWith(".test.ts"));
   assert.deepEqual(helpers.filter(hasNightlyParts), []);
