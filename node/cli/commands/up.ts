@@ -81,17 +81,13 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
   const say = (...lines: string[]): void => void io.stderr.write(printableLines(`${lines.join("\n  ")}\n`));
-  // Omit the estimate of pushed metrics if --for has already printed it. A DaemonSet's size is not known yet.
-  const pushesOf = (settings: Settings): string[] =>
-    values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
   if (values["dry-run"]) {
     const { settings } = await settingsOf(invocation, { namespace, context: values["kube-context"] }, given);
     const objects = swarmObjects(namespace, settings, "(made by loadswarm up)");
     io.stdout.write(yamlOf([namespaceFor(namespace, settings), ...objects]));
     say(
       `dry run: nothing was changed; up also makes the Secrets ${SECRET_NAMES.join(", ")}`,
-      ...threadLines(settings),
-      ...pushesOf(settings),
+      ...sizeLines(settings, invocation),
     );
     return EXIT.pass;
   }
@@ -124,8 +120,7 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
   say(
     `${change === null ? "starting" : "updating"} ${described(settings)} in ${placeText(place)}`,
     ...changes,
-    ...threadLines(settings),
-    ...pushesOf(settings),
+    ...sizeLines(settings, invocation),
   );
   if (settings.allowTargets.length === 0) warn("the agents may load no target until you give --allow-target", io);
   if (settings.mesh === "node" && (found === null || changedNamespace.length > 0))
@@ -152,6 +147,12 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
     io.stdout.write(printableLines(resultText(place, settings, swarm, values.for ?? "FILE")));
     return EXIT.pass;
   });
+}
+
+function sizeLines(settings: Settings, { values }: Invocation<"up">): string[] {
+  // Omit the estimate of pushed metrics if --for has already printed it. A DaemonSet's size is not known yet.
+  const pushes = values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
+  return [...threadLines(settings), ...pushes];
 }
 
 /** Returns what gives the existing Secrets the labels of the patch. It has no data, so applying it keeps their keys. */
