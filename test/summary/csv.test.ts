@@ -33,7 +33,7 @@ test("a CSV reader gets each step, the sum and each point back", () => {
 });
 
 test("no cell starts a formula, whether commas or semicolons separate the cells", () => {
-  const summary = summaryWith(["=1+1", "+1", "-1", "@SUM(A1)", " =1", "\t=1", "a\r\n=1", "a;=1", 'a;"=1', "＝1"]);
+  const summary = summaryWith(["=1+1", "+1", "-1+1", "@SUM(A1)", " =1", "\t=1", "a\r\n=1", "a;=1", 'a;"=1', "＝1"]);
   for (const text of [csv(summary), failuresCsv(summary)]) {
     const cells = [...parse(text).flat(), ...text.split(/;|\r\n/)];
     for (const cell of cells) assert.doesNotMatch(cell, /^[\s"]*[=+\-@＝]/);

@@ -1,5 +1,6 @@
 // The output `csv`: one row for each sample, with a column for each system tag.
 
+import { withoutFormula } from "../../common/csv-formula.ts";
 import { invalidConfig } from "../../common/errors.ts";
 import { type Pairs, type SampleSeries, systemTagsOf } from "../../metrics/samples/sample.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
@@ -48,12 +49,14 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
 }
 
 function csvOutput(file: SampleFile, columns: readonly string[], timeOf: TimeFormat): SampleOutput {
-  file.write(`${["metric_name", "timestamp", "metric_value", ...columns, "extra_tags", "metadata"].join(",")}\n`);
+  file.write(
+    `${["metric_name", "timestamp", "metric_value", ...columns, "extra_tags", "metadata"].map(cellOf).join(",")}\n`,
+  );
   const partsOf = cached(({ metric, tags }: SampleSeries) => {
     const values = new Map(tags);
     const extra = joined(tags.filter(([name]) => !columns.includes(name)));
     const cells = `,${[...columns.map((name) => values.get(name) ?? ""), extra].map(cellOf).join(",")},`;
-    return { start: Buffer.from(`${metric},`), cells, end: Buffer.from(`${cells}\n`) };
+    return { start: Buffer.from(`${cellOf(metric)},`), cells, end: Buffer.from(`${cells}\n`) };
   });
   let lastMs = Number.NaN;
   return {
@@ -77,7 +80,8 @@ function joined(pairs: Pairs): string {
   return pairs.map(([name, value]) => `${name}=${value}`).join("&");
 }
 
-/** Quotes a cell in the same cases as Go's CSV writer, which k6 uses. */
-function cellOf(text: string): string {
+/** Quotes a cell in the same cases as Go's CSV writer, which k6 uses. k6 leaves a formula as it is. */
+function cellOf(given: string): string {
+  const text = withoutFormula(given);
   return /[",\r\n]|^\s|^\\\.$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,5 +1,6 @@
 // Writes a summary as CSV (RFC 4180) for spreadsheets: its steps, its points over time, or its failures.
 
+import { withoutFormula } from "../../common/csv-formula.ts";
 import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
 import { durationsOfRun, protocolOf, trendOf } from "../metrics.ts";
@@ -75,12 +76,8 @@ function linesOf(rows: readonly (readonly Cell[])[]): string {
   return rows.map((cells) => `${cells.map(fieldOf).join(",")}\r\n`).join("");
 }
 
-/**
- * Prevents formula injection. A spreadsheet runs a cell that starts with `=`, `+`, `-` or `@`, even in quotes, unless
- * an apostrophe comes first. Text after a semicolon is protected too, because some locales split cells there.
- */
 function fieldOf(cell: Cell): string {
   if (typeof cell !== "string") return String(cell ?? "");
-  const text = cell.replace(/[^\t]+/g, printable).replace(/(^|;)(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'");
+  const text = withoutFormula(cell.replace(/[^\t]+/g, printable));
   return /[",;\t]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { parse } from "csv-parse/sync";
+import { withoutFormula } from "../../../node/common/csv-formula.ts";
 import * as csv from "../../../node/outputs/samples/csv.ts";
 import { influxSettingsOf } from "../../../node/outputs/samples/influxdb-settings.ts";
 import * as influxdb from "../../../node/outputs/samples/influxdb.ts";
@@ -97,7 +98,17 @@ describe("json and csv", () => {
     );
     assert.deepEqual(
       parse(readFileSync(join(folder, "b.csv")), { columns: true }).map(({ check }) => check),
-      names,
+      names.map(withoutFormula),
+    );
+  });
+
+  it("put an apostrophe before a formula in CSV, but not before a negative number", async () => {
+    const tags = Object.entries({ "@own": "1", check: "=cmd(1)", name: "-5" });
+    await written(csv, join(folder, "c.csv"), contextOf(), [[{ ...CHECKS, tags }, -2, [["+id", "1"]]]]);
+    const [row] = parse(readFileSync(join(folder, "c.csv")), { columns: true });
+    assert.deepEqual(
+      [row.check, row.extra_tags, row.metadata, row.name, row.metric_value],
+      ["'=cmd(1)", "'@own=1", "'+id=1", "-5", "-2.000000"],
     );
   });
 

@@ -1,10 +1,23 @@
 // Runs JMeter's own report generator on the JTL file of a run.
 
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdtempDisposableSync, readdirSync, rmSync, statSync } from "node:fs";
+import {
+  cpSync,
+  createReadStream,
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative, resolve } from "node:path";
+import { basename, join, relative, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
+import { withFormulas } from "../../../common/csv-formula.ts";
 import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/programs/program.ts";
 import { findJava, startVariables } from "../runtime/find-jmeter.ts";
@@ -34,6 +47,24 @@ export function checkReport({ results, log = results, folder, replaces }: Report
   if (names.length > 0 && !replaces) throw usageError(`${folder} holds an earlier report`, "Add -f to replace it.");
 }
 
+/**
+ * Returns the results file, or a copy without the apostrophes before its formulas if it has any. The report would show
+ * them, and its properties that select samples by label would not match.
+ */
+async function withOwnLabels(results: string, scratch: string): Promise<string> {
+  if (!statSync(results, { throwIfNoEntry: false })?.isFile()) return resolve(results);
+  const lines = () => createInterface({ input: createReadStream(results), crlfDelay: Infinity });
+  let hasAny = false;
+  for await (const line of lines()) hasAny ||= line.includes("'") && withFormulas(line) !== line;
+  if (!hasAny) return resolve(results);
+  const copy = join(scratch, "results", basename(results));
+  mkdirSync(join(scratch, "results"));
+  await pipeline(async function* () {
+    for await (const line of lines()) yield `${withFormulas(line)}\n`;
+  }, createWriteStream(copy));
+  return copy;
+}
+
 /** `args` are JMeter's flags for properties. @throws LoadswarmError OUTPUT_FAILED */
 export async function makeReport(
   report: Report,
@@ -51,7 +82,7 @@ export async function makeReport(
   const jar = ["-jar", join(home, "bin", "ApacheJMeter.jar")];
   for (const name of existsSync(folder) ? readdirSync(folder) : [])
     if (PARTS.test(name)) rmSync(join(folder, name), { recursive: true });
-  const command = [...jvmFlags(env), ...jar, "-g", resolve(results), "-o", made, ...own, ...args];
+  const command = [...jvmFlags(env), ...jar, "-g", await withOwnLabels(results, scratch), "-o", made, ...own, ...args];
   const { stdout = "" } = await promisify(execFile)(findJava(env), command, { env }).catch((error) => error);
   if (existsSync(join(made, "index.html"))) return cpSync(made, folder, { recursive: true });
   const why = /^An error occurred: (.*)/m.exec(stdout)?.[1] ?? "it gave no reason";

@@ -22,7 +22,7 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   const rows = Array.from({ length: 24 }, (_, i) => `row${i + 10}`);
   writeFileSync(path("rows.csv"), `${rows.join("\n")}\n`);
   writeFileSync(path("shop.properties"), "shop=north\n");
-  const request = http(target.url, "/${__P(shop)}/${row}");
+  const request = http(target.url, "/${__P(shop)}/${row}").replace(/testname="[^"]*"/, 'testname="=buy"');
   writeFileSync(path("part.jmx"), jmx(element("TestFragmentController", "fragment", {}, request)));
   const include = element("IncludeController", "part", { "IncludeController.includepath": "part.jmx" });
   const lister = script("new HashMap(System.getenv()); SampleResult.setIgnore();");
@@ -48,7 +48,9 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   const [header, ...lines] = readFileSync(path("out/all.jtl"), "utf8").trimEnd().split("\n");
   assert.match(header, /^timeStamp,elapsed,label,/);
   assert.deepEqual(lines.map((each) => /\/north\/row\d+/.exec(each)[0]).sort(), paths);
-  assert.equal(JSON.parse(readFileSync(path("out/statistics.json"), "utf8")).Total.sampleCount, 24);
+  assert.deepEqual([...new Set(lines.map((each) => each.split(",")[2]))], ["'=buy"]);
+  const statistics = JSON.parse(readFileSync(path("out/statistics.json"), "utf8"));
+  assert.deepEqual([statistics.Total.sampleCount, statistics["=buy"].sampleCount], [24, 24]);
   const { addresses } = JSON.parse(readFileSync(path("summary.json"), "utf8"));
   assert.deepEqual(addresses.map(({ origin, name, requests }) => `${origin} ${name}: ${requests}`).sort(), [
     `${target.url} pod 0: 12`,

@@ -113,8 +113,10 @@ final class Worker {
     for (int i = 0; i < paths.size(); i++) {
       String path = paths.get(i).asText();
       new File(path).getParentFile().mkdirs();
-      if (!files.containsKey(path))
-        files.put(path, new PrintWriter(new FileOutputStream(path, true), true, StandardCharsets.UTF_8));
+      if (!files.containsKey(path)) {
+        Writer file = new BufferedWriter(new FileWriter(path, StandardCharsets.UTF_8, true));
+        files.put(path, new CsvFormula(file, script.writers.get(i).getSaveConfig().getDelimiter()));
+      }
       FieldUtils.writeField(script.writers.get(i), "out", files.get(path), true);
       script.writers.get(i).setFilename(path);
     }

@@ -14,6 +14,7 @@ import sys
 from typing import Any, NoReturn
 
 from . import loading, pipe
+from .csv_formula import protect_csv_files
 from .description import as_json, describe, describe_option
 from .project_files import ProjectFiles
 
@@ -74,6 +75,7 @@ class Command:
             return load_locustfile(path)
 
         main.load_locustfile = load
+        protect_csv_files()
         main.gevent = GeventWithoutTimers()
         environment_class: Any = locust.env.Environment
         environment_class.create_local_runner = lambda environment: self._create_runner(environment)
