@@ -49,6 +49,19 @@ export const METRIC = v.variant("type", [
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);
 
+const whole = v.pipe(v.number(), v.integer());
+
+/**
+ * Durations in the form of OpenTelemetry's exponential histogram. With the base 2^(2^-scale), `counts[i]` has those above
+ * base^(offset + i) and up to base^(offset + i + 1) milliseconds. `zeroCount` has those of up to a microsecond.
+ */
+export const HISTOGRAM = v.object({
+  scale: v.pipe(whole, v.minValue(0), v.maxValue(6)),
+  offset: v.pipe(whole, v.minValue(-640), v.maxValue(1664)),
+  counts: v.pipe(v.array(amount), v.maxLength(64)),
+  zeroCount: amount,
+});
+
 export const STEP = v.object({
   protocol: optional(v.string()),
   requests: v.number(),
@@ -56,6 +69,8 @@ export const STEP = v.object({
   duration: TREND,
   latency: TREND,
   waiting: TREND,
+  /** The histogram of `duration`, for up to 100 endpoints, or 20 until the run has ended. */
+  histogram: optional(HISTOGRAM),
 });
 const steps = v.record(v.string(), v.object({ ...STEP.entries, methods: optional(v.record(v.string(), STEP)) }));
 
@@ -479,6 +494,8 @@ export const SUMMARY = v.object({
    * arrived.
    */
   requests: REQUEST_TOTALS,
+  /** The durations of all `requests`, of any protocol. Up to 100 endpoints have a `histogram` too. Absent before 0.9. */
+  distribution: optional(v.object({ duration: TREND, histogram: HISTOGRAM })),
   /**
    * What began in the warm-up. `requests`, `metrics`, `thresholds` and the tables leave it out, and their rates are per
    * second after it. `iterations`, `series`, `locust` and `artillery` include it.

@@ -9,6 +9,7 @@ export type Change = InferOutput<typeof schema.CHANGE>;
 export type Contrast = InferOutput<typeof schema.CONTRAST>;
 export type Failure = InferOutput<typeof schema.FAILURE>;
 export type GeneratorVerdict = InferOutput<typeof schema.GENERATOR_VERDICT>;
+export type Histogram = InferOutput<typeof schema.HISTOGRAM>;
 export type IterationCounts = InferOutput<typeof schema.ITERATION_COUNTS>;
 export type LocustResults = InferOutput<typeof schema.LOCUST_RESULTS>;
 export type Metric = InferOutput<typeof schema.METRIC>;

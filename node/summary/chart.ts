@@ -1,7 +1,7 @@
 // Describes a line chart, and draws it for the HTML reports. It is SVG without scripts, because many CI servers block
 // scripts. The console draws the same description with uPlot.
 
-import { html, type Markup } from "./markup.ts";
+import { element, type ElementMaker, html, type Markup } from "./markup.ts";
 import { clock } from "./words.ts";
 
 /** Each colour is a variable of the style sheet. */
@@ -20,7 +20,7 @@ export interface Line {
 
 export interface Mark {
   readonly atS: number;
-  /** The label is drawn in the chart, and the text explains it below. */
+  /** The label is drawn in the chart, and the text in its legend. Marks and bands with the same text share an entry. */
   readonly label: string;
   readonly text: string;
   readonly colour: Colour;
@@ -29,6 +29,7 @@ export interface Mark {
 export interface Band {
   readonly fromS: number;
   readonly toS: number;
+  readonly text: string;
   readonly colour: Colour;
 }
 
@@ -63,14 +64,13 @@ export function lineChart(chart: ChartProps): Markup {
   const first = isOverRuns ? atS[0]! : 0;
   const span = Math.max(1, atS.at(-1)! - first);
   const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
-  const step = Math.max(valueStep(max), isInteger ? 1 : 0);
-  const top = step * Math.max(1, Math.ceil(max / step));
+  const levels = valueTicks(max, isInteger);
+  const top = levels.at(-1)!;
   const x = (at: number): number => rounded(FULL * Math.min(1, Math.max(0, (at - first) / span)));
   const y = (value: number): number => rounded(FULL * (1 - value / top));
   const box = (from: number, to: number): Markup => html`x="${x(from)}" width="${rounded(x(to) - x(from))}"`;
   const timeStep = TIME_STEPS_S.find((each) => span / each < MAX_LABELS) ?? span;
   const ticks = multiples(isOverTime ? timeStep : Math.max(1, valueStep(span)), span).map((at) => first + at);
-  const levels = multiples(step, top);
   const grid = [...levels.map((value) => `M0 ${y(value)}H${FULL}`), ...ticks.map((at) => `M${x(at)} 0V${FULL}`)];
   const shapes = [
     html`<path class="grid" d="${grid.join("")}"/>`,
@@ -97,7 +97,16 @@ export function lineChart(chart: ChartProps): Markup {
   const name = `${title} ${formatLoad ? "against the rate" : "over time"}`;
   return html`<section class="card chart"><h2>${title}</h2><svg role="img" aria-label="${name}">
 <svg viewBox="0 0 ${FULL} ${FULL}" preserveAspectRatio="none">${shapes}</svg>${labels}</svg>
-<ul class="key">${legend}</ul></section>`;
+<ul class="key">${legend}</ul>${eventKey(element, chart)}</section>`;
+}
+
+/** Returns the legend of a chart's bands and marks, or an empty list if it has none. */
+export function eventKey<T>(h: ElementMaker<T>, { bands = [], marks = [] }: ChartProps): T[] {
+  const swatches = new Map<string, string>();
+  for (const { text, colour } of marks) swatches.set(text, `swatch ${colour}`);
+  for (const { text, colour } of bands) swatches.set(text, `swatch band ${colour}`);
+  const entries = [...swatches].map(([text, swatch]) => h("li", {}, h("span", { class: swatch }), text));
+  return entries.length === 0 ? [] : [h("ul", { class: "key events" }, ...entries)];
 }
 
 const classOf = ({ colour, isDashed }: Line): string => (isDashed ? `${colour} dashed` : colour);
@@ -143,6 +152,12 @@ export function intervalS(atS: readonly number[]): number {
   );
 }
 
+/** Returns the round values of an axis, from 0 to `max` or just above it. */
+export function valueTicks(max: number, isInteger = false): number[] {
+  const step = Math.max(valueStep(max), isInteger ? 1 : 0);
+  return multiples(step, step * Math.max(1, Math.ceil(max / step)));
+}
+
 /** Returns the distance between ticks on an axis, which is 1, 2 or 5 times a power of ten. */
 function valueStep(max: number): number {
   if (max <= 0) return 1;
@@ -154,6 +169,6 @@ function multiples(step: number, max: number): number[] {
   return Array.from({ length: Math.floor(max / step + 1e-9) + 1 }, (_, i) => i * step);
 }
 
-function rounded(at: number): number {
+export function rounded(at: number): number {
   return Math.round(at * 100) / 100;
 }

@@ -17,6 +17,18 @@ export function html(parts: TemplateStringsArray, ...values: readonly Value[]): 
   return new Markup(parts.reduce((text, part, i) => `${text}${markupOf(values[i - 1]!)}${part}`));
 }
 
+/** Makes an element. A drawing that takes one of these serves the report with `element`, and the console with Preact's `h`. */
+export type ElementMaker<T> = (
+  tag: string,
+  attributes: Record<string, string | number>,
+  ...children: (T | string)[]
+) => T;
+
+export const element: ElementMaker<Markup> = (tag, attributes, ...children) => {
+  const pairs = Object.entries(attributes).map(([name, value]) => ` ${name}="${markupOf(value)}"`);
+  return new Markup(`<${tag}${pairs.join("")}>${children.map(markupOf).join("")}</${tag}>`);
+};
+
 function markupOf(value: Value): string {
   if (value instanceof Markup) return value.text;
   if (typeof value === "object") return value.map(({ text }) => text).join("\n");

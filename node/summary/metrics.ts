@@ -27,10 +27,11 @@ export function trendOf(summary: Pick<Summary, "metrics">, name: string): Trend 
   return metric !== undefined && isTrend(metric) ? metric : null;
 }
 
-/** Returns the durations that stand for a whole run: those of its HTTP requests, or else those of its measured calls. */
-export function durationsOfRun(summary: Pick<Summary, "metrics" | "packages">): Trend | null {
+/** Returns the durations that stand for a whole run: of its HTTP requests, or else of its measured calls or gRPC calls. */
+export function durationsOfRun(summary: Pick<Summary, "metrics" | "packages" | "distribution">): Trend | null {
   const ofHttp = trendOf(summary, "http_req_duration");
-  return ofHttp?.count || !summary.packages?.calls ? ofHttp : trendOf(summary, "call_duration");
+  if (ofHttp?.count) return ofHttp;
+  return summary.packages?.calls ? trendOf(summary, "call_duration") : (summary.distribution?.duration ?? ofHttp);
 }
 
 /** Returns what `http_reqs` and `http_req_failed` count. As with k6's extensions, that leaves out measured calls. */
@@ -61,9 +62,36 @@ export function isCustom(selector: string): boolean {
   return !isBuiltIn && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name) && !LLM_METRICS.has(name);
 }
 
-/** Returns true for the metrics of subscribers. Outputs list them with the custom metrics, but their units are known. */
+/** Returns true for the metrics of subscribers. They are declared like custom metrics, but their units are known. */
 export function isOfDelivery(selector: string): boolean {
   return Object.hasOwn(LEDGER_METRICS, baseName(selector));
+}
+
+const TABLE_TITLES = {
+  custom: ["Custom trends", "Custom counters, gauges and rates"],
+  calls: ["Times of measured calls", "Counts of measured calls"],
+  builtIn: ["Times", "Counters, gauges and rates"],
+} as const;
+
+/** Sorts the metrics into the tables of the report and the console. Each origin has one of trends and one of the others. */
+export function metricTablesOf(summary: Summary): {
+  titles: readonly [ofTrends: string, ofOthers: string];
+  trends: (Trend & { name: string })[];
+  others: { name: string; type: string; text: string }[];
+}[] {
+  const byOrigin = Map.groupBy(Object.entries<Metric>(summary.metrics), ([name]): string =>
+    isOfCalls(summary, name) ? "calls" : isCustom(name) && !isOfDelivery(name) ? "custom" : "builtIn",
+  );
+  return Object.entries(TABLE_TITLES).map(([origin, titles]) => {
+    const all = byOrigin.get(origin) ?? [];
+    return {
+      titles,
+      trends: all.flatMap(([name, metric]) => (isTrend(metric) && metric.count > 0 ? [{ ...metric, name }] : [])),
+      others: all.flatMap(([name, metric]) =>
+        isTrend(metric) ? [] : [{ name, type: metric.type, text: figuresOf(name, metric).join(", ") }],
+      ),
+    };
+  });
 }
 
 const GAUGE_UNITS: ReadonlyMap<string, (value: number) => string> = new Map([

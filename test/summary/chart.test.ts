@@ -56,7 +56,7 @@ test("a band covers its span, a point has a tooltip, and the labels of marks do 
     atS: [0, 100],
     lines: [{ name: "rate", colour: "blue", values: [5, 6] }],
     format: (value) => `${value}/s`,
-    bands: [{ fromS: 50, toS: 150, colour: "amber" }],
+    bands: [{ fromS: 50, toS: 150, text: "busy", colour: "amber" }],
     marks: [10, 12, 60].map((atS) => ({ atS, label: `at ${atS}`, text: "", colour: "red" })),
   });
   assert.match(text, /<rect class="band amber" x="50" width="50"/);

@@ -105,11 +105,11 @@ test("an incomplete last second is not drawn as a drop in the rate", () => {
     [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>0:0(\d): achieved/g)].map(([, t]) =>
       Number(t),
     );
-  assert.deepEqual(times({ durationSeconds: 3.01 }), [0, 1, 2]);
-  assert.deepEqual(times({ durationSeconds: 4 }), [0, 1, 2, 3]);
-  assert.deepEqual(times({ durationSeconds: 3.5, state: "running" }), [0, 1]);
+  assert.deepEqual(times({ durationSeconds: 3.01 }), [1, 2, 3]);
+  assert.deepEqual(times({ durationSeconds: 4 }), [1, 2, 3, 4]);
+  assert.deepEqual(times({ durationSeconds: 3.5, state: "running" }), [1, 2]);
   assert.deepEqual(times({ durationSeconds: 0.5, state: "running" }), []);
-  assert.deepEqual(times({ durationSeconds: 0.5 }), [0, 1, 2, 3]);
+  assert.deepEqual(times({ durationSeconds: 0.5 }), [1, 2, 3, 4]);
 });
 
 test("the page flags agents that did not report and checks that never ran", () => {
@@ -154,7 +154,7 @@ test("below one request a second, the rates are steady and the agents stay", () 
     return { t, target: n, started: n, requests: n, failed: 0, p50: n, p95: n, p99: n, agents: n };
   });
   const summary = fullSummary({ series, durationSeconds: 40, requests: { total: 10 }, iterations: { scheduled: 10 } });
-  const lines = timelineOf(summary).charts.flatMap((chart) => chart.lines);
+  const lines = timelineOf(summary).flatMap((chart) => chart.lines);
   const valuesOf = (name) => [...new Set(lines.find((line) => line.name === name).values)];
   assert.deepEqual(["requests", "planned", "agents"].map(valuesOf), [[0.25], [0.25], [1]]);
 });
@@ -166,10 +166,44 @@ test("the charts shade a warm-up in a colour that no line has, and the key figur
     iterations: { scheduled: 16, started: 16, completed: 16, dropped: {}, lost: 0 },
     series: [0, 1, 2, 3, 4, 5].map((t) => point({ t, started: 1, vus: 2 })),
   });
-  const { charts } = timelineOf(summary);
+  const charts = timelineOf(summary);
   const [{ fromS, toS, colour }] = charts[0].bands;
   const isTaken = charts.some(({ lines }) => lines.some((line) => line.colour === colour && !line.isDashed));
   assert.deepEqual([fromS, toS, isTaken], [0, 4, false]);
   const { value, note } = tilesOf(summary).find(({ name }) => name === "Iterations per second");
   assert.deepEqual([value, note], ["7", "14 completed"]);
+});
+
+test("every chart has a legend for its bands and marks, and a lost agent is marked where the rate begins to fall", () => {
+  const changes = { 3: { generator: "strained" }, 7: { lost: 1 }, 8: { joined: 1 }, 9: { joined: 2 } };
+  const summary = fullSummary({
+    durationSeconds: 10,
+    series: Array.from({ length: 10 }, (_, t) => point({ t, started: t < 5 ? 3 : 2, ...changes[t] })),
+    unreported: [{ agent: "a", afterSeconds: 5.1, maxSeconds: 2.2 }],
+    warmUp: { seconds: 2, requests: 0, failed: 0, iterations: 0 },
+  });
+  const { atS, lines, marks } = timelineOf(summary).find(({ title }) => title.startsWith("Iterations"));
+  assert.deepEqual([atS[lines[0].values.lastIndexOf(3)], marks[0].atS], [5, 5.1]);
+  const charts = summaryPage(summary).match(/<section class="card chart">[^]*?<\/section>/g);
+  assert.equal(charts.length, 4);
+  for (const chart of charts)
+    assert.deepEqual(chart.split("key events")[1].match(/(?<=<\/span>)[^<]+/g), [
+      "1 agent lost at 0:05 (noticed at 0:07)",
+      "1 agent joined at 0:08, 2 agents joined at 0:09",
+      "the warm-up, which the results leave out",
+      "the load generator was close to its limit",
+    ]);
+});
+
+test("the raw tables are folded, and measured calls are not custom metrics", () => {
+  const trend = fullSummary().metrics.http_req_duration;
+  const counter = { type: "counter", count: 1, rate: 1 };
+  const metrics = { call_duration: trend, "call_duration{name:a}": trend, calls: counter, basket: trend };
+  const page = summaryPage(fullSummary({ metrics, packages: { connections: 0, calls: 1, failedCalls: 0 } }));
+  const folded = page.matchAll(/<details class="card"><summary><h2>(.*?)<([^]*?)<\/details>/g);
+  const names = Object.fromEntries(folded.map(([, title, body]) => [title, body.match(/(?<=<tr><td>)[^<]+/g)]));
+  assert.deepEqual(names["Custom trends"], ["basket"]);
+  assert.deepEqual(names["Times of measured calls"], ["call_duration", "call_duration{name:a}"]);
+  assert.deepEqual(names["Counts of measured calls"], ["calls"]);
+  assert.ok(names.Counts.includes("Iterations started"));
 });

@@ -1,9 +1,9 @@
 // Draws a run's time series with uPlot, with marks for events and shaded bands for intervals that had problems.
 
-import type { VNode } from "preact";
+import { h, type VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { type ChartProps, TIME_STEPS_S } from "../../summary/chart.ts";
+import { type ChartProps, eventKey, TIME_STEPS_S } from "../../summary/chart.ts";
 import { clock } from "../../summary/words.ts";
 
 const HEIGHT_PX = 200;
@@ -45,6 +45,7 @@ export function Chart(props: ChartProps): VNode {
     <section class="card chart">
       <h2>{title}</h2>
       <div ref={box} />
+      {eventKey<VNode>(h, props)}
     </section>
   );
 }
@@ -69,7 +70,14 @@ function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
     padding: [18, 14, 0, 0],
     cursor: { y: false, sync: { key: "run" } },
     scales: {
-      x: { time: false, range: (_plot, min, max) => [min, Math.max(max, min + 1)] },
+      x: {
+        time: false,
+        range: (plot, min, max) => {
+          // The first point stands at the end of its interval, but a mark or a band may begin with the run.
+          const from = !isOverRuns && min <= plot.data[0][0]! ? 0 : min;
+          return [from, Math.max(max, from + 1)];
+        },
+      },
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.08 : 1] },
     },
     axes: [

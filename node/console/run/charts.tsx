@@ -1,15 +1,17 @@
-// Shows the charts of a run, and explains their marks.
+// Shows the charts of a run.
 
-import type { VNode } from "preact";
+import { h, type VNode } from "preact";
+import { useState } from "preact/hooks";
 import type { Summary } from "../../core/summary-type.ts";
 import { barChartsOf } from "../../summary/rendering/bars.ts";
+import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "../../summary/rendering/distribution.ts";
 import { timelineOf } from "../../summary/rendering/timeline.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { Chart } from "../base/chart.tsx";
 import { Empty } from "../base/parts.tsx";
 
 export function Charts({ summary }: { summary: Summary }): VNode {
-  const { charts, key } = timelineOf(summary);
+  const charts = timelineOf(summary);
   if (charts.length === 0)
     return <Empty>{hasEnded(summary) ? "This run sent no load." : "The charts begin with the first results."}</Empty>;
   return (
@@ -19,20 +21,43 @@ export function Charts({ summary }: { summary: Summary }): VNode {
           <Chart key={chart.title} {...chart} />
         ))}
       </div>
-      <ul class="key" aria-label="Events">
-        {key.map(({ swatch, text }) => (
-          <li key={text}>
-            <span class={`swatch ${swatch}`} /> {text}
-          </li>
-        ))}
-        <li class="aside">Drag in a chart to zoom, and double-click to go back.</li>
-      </ul>
+      <p class="faint zoom-hint">Drag in a chart to zoom, and double-click to go back.</p>
+      <Distribution summary={summary} />
       <div class="charts">
         {barChartsOf(summary).map((chart) => (
           <Bars key={chart.title} {...chart} />
         ))}
       </div>
     </>
+  );
+}
+
+function Distribution({ summary }: { summary: Summary }): VNode | null {
+  const [endpoint, setEndpoint] = useState<string | null>(null);
+  const { choices, note } = distributionsOf(summary);
+  // In a run with many endpoints, the one that was picked may leave the list while the run goes on.
+  const shown = choices.find((one) => one.endpoint === endpoint) ?? choices[0];
+  if (shown === undefined) return null;
+  return (
+    <section class="card distribution">
+      <div class="card-head">
+        <h2>{DISTRIBUTION_TITLE}</h2>
+        {choices.length > 1 && (
+          <select
+            aria-label="Endpoint"
+            onChange={(event) => setEndpoint(choices[event.currentTarget.selectedIndex]!.endpoint)}
+          >
+            {choices.map((one) => (
+              <option key={one.endpoint} selected={one === shown}>
+                {one.label}
+              </option>
+            ))}
+          </select>
+        )}
+      </div>
+      {drawDistribution<VNode>(h, shown)}
+      {note !== null && <p class="faint">{note}</p>}
+    </section>
   );
 }
 

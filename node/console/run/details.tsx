@@ -1,13 +1,13 @@
 // Shows the failures, slowest requests, thresholds, checks and metrics of a run.
 
-import type { VNode } from "preact";
+import { Fragment, type VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import { traceUrlOf } from "../../common/trace-link.ts";
 import type { Failure, SlowRequest, Summary, ThresholdResult, Trend } from "../../core/summary-type.ts";
 import { causeOf, sampleOf } from "../../summary/failures.ts";
 import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
-import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
+import { measuredText, metricTablesOf, trendValue } from "../../summary/metrics.ts";
 import { hasEnded, isFailing, lacksData } from "../../summary/state.ts";
 import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
@@ -133,12 +133,8 @@ const TREND_COLUMNS: Column<NamedTrend>[] = [
   })),
 ];
 
-export function Metrics({ summary: { metrics, status, requests } }: { summary: Summary }): VNode {
-  const all = Object.entries(metrics);
-  const trends = all.flatMap(([name, metric]) => (isTrend(metric) && metric.count > 0 ? [{ ...metric, name }] : []));
-  const others = all.flatMap(([name, metric]) =>
-    isTrend(metric) ? [] : [{ name, type: metric.type, text: figuresOf(name, metric).join(", ") }],
-  );
+export function Metrics({ summary }: { summary: Summary }): VNode {
+  const { status, requests } = summary;
   const traffic = [
     ...Object.entries(status).map(([code, count]) => ({ name: `Status ${printable(code)}`, text: number(count) })),
     { name: "Requests without a response", text: number(requests.unanswered) },
@@ -146,21 +142,15 @@ export function Metrics({ summary: { metrics, status, requests } }: { summary: S
     { name: "Sent", text: bytes(requests.bytesSent) },
   ];
   const value: Column<{ text: string }> = { title: "Value", kind: "text", value: ({ text }) => text };
-  const counts = (title: string, custom: boolean) => (
-    <Table
-      title={title}
-      rows={others.filter(({ name }) => isCustom(name) === custom)}
-      keyOf={nameOf}
-      columns={[NAME, { title: "Type", kind: "text", value: ({ type }) => type }, value]}
-    />
-  );
-  const trendsOf = (custom: boolean) => trends.filter(({ name }) => isCustom(name) === custom);
+  const type: Column<{ type: string }> = { title: "Type", kind: "text", value: ({ type }) => type };
   return (
     <>
-      <Table title="Custom trends" rows={trendsOf(true)} keyOf={nameOf} columns={TREND_COLUMNS} />
-      {counts("Custom counters, gauges and rates", true)}
-      <Table title="Times" rows={trendsOf(false)} keyOf={nameOf} columns={TREND_COLUMNS} />
-      {counts("Counters, gauges and rates", false)}
+      {metricTablesOf(summary).map(({ titles, trends, others }) => (
+        <Fragment key={titles[0]}>
+          <Table title={titles[0]} rows={trends} keyOf={nameOf} columns={TREND_COLUMNS} />
+          <Table title={titles[1]} rows={others} keyOf={nameOf} columns={[NAME, type, value]} />
+        </Fragment>
+      ))}
       <Table title="Responses" rows={traffic} keyOf={nameOf} columns={[NAME, value]} />
     </>
   );

@@ -18,6 +18,7 @@ import { subMetricsOf } from "../../plan/sub-metrics.ts";
 import { CALL_METRICS, GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
+import { histogramOf } from "./histograms.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, isMeasuredCall, type Quantile, type Reading, sketchOf } from "./readings.ts";
 import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
@@ -83,6 +84,12 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   };
   DURATIONS.set(requests, () => sketchOf(all, "duration"));
   return requests;
+}
+
+export function distributionOf({ readings }: Merged): Pick<Summary, "distribution"> {
+  const sketch = sketchOf(readings.requests.all, "duration");
+  const duration = trendOf(sketch);
+  return duration.count === 0 ? {} : { distribution: { duration, histogram: histogramOf(sketch) } };
 }
 
 export function packagesOf({ readings }: Merged): Pick<Summary, "packages"> {

@@ -48,6 +48,7 @@ import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-repo
 import {
   checksByGroupOf,
   checksOf,
+  distributionOf,
   groupsOf,
   metricsOf,
   observedOf,
@@ -152,7 +153,7 @@ export function summarise(
     ...refusalsOf(plan, members, merged),
     ...measurementsOf(plan, merged, seconds, clock.elapsedMs / 1000),
     scenarios,
-    ...breakdownOf(merged, plan),
+    ...breakdownOf(merged, plan, clock),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
@@ -186,10 +187,11 @@ function measurementsOf(
   merged: Merged,
   seconds: number,
   wholeSeconds: number,
-): Pick<Summary, "requests" | "packages" | "warmUp" | "wholeRun" | "metrics"> {
+): Pick<Summary, "requests" | "packages" | "distribution" | "warmUp" | "wholeRun" | "metrics"> {
   return {
     ...packagesOf(merged),
     requests: requestsOf(merged, seconds),
+    ...distributionOf(merged),
     ...warmUpOf(plan, merged),
     ...wholeRunOf(plan, merged, wholeSeconds),
     metrics: metricsOf(merged, plan, seconds),
@@ -240,12 +242,13 @@ function outcomesOf(
 function breakdownOf(
   merged: Merged,
   { backendHeader }: Plan,
+  { isFinal }: Clock,
 ): Pick<
   Summary,
   "steps" | "endpoints" | "addresses" | "slowAgents" | "delivery" | "checks" | "checksByGroup" | "groups"
 > {
   return {
-    ...stepsOf(merged),
+    ...stepsOf(merged, isFinal),
     ...addressesOf(merged, backendHeader !== undefined),
     ...slowAgentsOf(merged),
     ...(merged.delivery && { delivery: merged.delivery }),

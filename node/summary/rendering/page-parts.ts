@@ -13,17 +13,17 @@ const COLUMN_RULES = Array.from({ length: 12 }, (_, i) => html`.many td:nth-chil
 const OWN_STYLE = html`
 header{padding-block:.7rem}main{padding-bottom:2rem}p.bad,p.warn,span.good,span.warn{color:var(--tone)}p.notice{color:inherit}
 .scrolls th{color:var(--faint);font-size:.8rem;white-space:normal}.scrolls :is(td,th):first-child{text-align:left;white-space:normal;overflow-wrap:anywhere;width:34%}
-.few :is(td,th):first-child{width:72%}.few td{white-space:normal}.card>p{padding:.6rem 1rem;border-top:1px solid var(--line);font-size:.8rem}.charts+.key{margin-bottom:.75rem}
+.few :is(td,th):first-child{width:72%}.few td{white-space:normal}.card>p{padding:.6rem 1rem;border-top:1px solid var(--line);font-size:.8rem}
 .chart>svg{display:block;width:calc(100% - 80px);height:154px;margin:20px 0 30px 60px;font-size:12px;fill:var(--faint)}.chart svg{overflow:visible}
 .chart text{text-anchor:middle}.chart .value{text-anchor:end}text.mark{fill:var(--tone);font-size:11px;font-weight:600}
 .chart path{fill:none;stroke:var(--tone,var(--faint));stroke-width:2;stroke-linejoin:round;stroke-linecap:round;vector-effect:non-scaling-stroke}
 .chart .grid{stroke:var(--line);stroke-width:1}.chart path.mark{stroke-width:1}.chart .dots{stroke-width:6}path.dashed{stroke-dasharray:6 5}.chart .area{stroke:none;fill:var(--tone);opacity:.11}
 .chart rect{fill:var(--tone,var(--ink));opacity:0}.chart rect.band,.chart rect:hover{opacity:.16}
-.chart .key{justify-content:center;margin-bottom:.4rem}.swatch.line{width:1rem;height:0;background:none;border-top:2px solid var(--tone,var(--faint))}.swatch.line.dashed{border-top-style:dashed}
+summary{padding:.6rem 1rem;cursor:pointer}summary h2{display:inline}.swatch.line{width:1rem;height:0;background:none;border-top:2px solid var(--tone,var(--faint))}.swatch.line.dashed{border-top-style:dashed}
 @media screen and (max-width:66rem){.many thead{display:none}.many tr{display:flex;flex-wrap:wrap;gap:.15rem 1rem;padding:.5rem 1rem;border-top:1px solid var(--line)}
 .many table tr td:nth-child(n){border:0;padding:0;text-align:left;white-space:normal}.many td:first-child{flex:100%;font-weight:600}.many td+td::before{content:var(--column);display:block;color:var(--faint);font-size:.75rem}
 ${COLUMN_RULES}}
-@media print{body{background:none;font-size:11px}.chart,tr{break-inside:avoid}.scrolls :is(td,th){padding-inline:.3rem}}
+@media print{body{background:none;font-size:11px}.chart,.bars,.distribution,tr{break-inside:avoid}summary,.card-head{break-after:avoid}summary{list-style:none}::details-content{content-visibility:visible}select{display:none}*{print-color-adjust:exact}.scrolls :is(td,th){padding-inline:.3rem}}
 `;
 
 const LOGO = html`<svg viewBox="0 0 24 24" aria-hidden="true"><circle cx="12" cy="6" r="5"/><circle cx="5" cy="18" r="5"/><circle cx="19" cy="18" r="5"/></svg>`;
@@ -58,13 +58,23 @@ export const chartGrid = (charts: readonly ChartProps[]): Markup =>
 export const chartSection = (title: string, charts: readonly ChartProps[]): Markup[] =>
   charts.length === 0 ? [] : [html`<h2>${title}</h2>`, chartGrid(charts)];
 
+type Table = [columns: readonly string[], rows: readonly (readonly (string | Markup)[])[], notes?: readonly string[]];
+
 /** Returns a table with its heading and the notes below it, or an empty list if there are no rows. */
-export function table(
-  title: string,
-  columns: readonly string[],
-  rows: readonly (readonly (string | Markup)[])[],
-  notes: readonly string[] = [],
-): Markup[] {
+export function table(title: string, ...content: Table): Markup[] {
+  return bodyOf(...content).map(
+    (body) => html`<section class="card"><div class="card-head"><h2>${title}</h2></div>${body}</section>`,
+  );
+}
+
+/** Works like `table`, but shows only the heading until the reader opens it or prints the page. */
+export function foldedTable(title: string, ...content: Table): Markup[] {
+  return bodyOf(...content).map(
+    (body) => html`<details class="card"><summary><h2>${title}</h2></summary>${body}</details>`,
+  );
+}
+
+function bodyOf(...[columns, rows, notes = []]: Table): Markup[] {
   if (rows.length === 0) return [];
   const lines = rows.map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`);
   const headings = columns.map((name) => html`<th>${heading(name)}</th>`);
@@ -72,8 +82,8 @@ export function table(
   const kind =
     columns.length <= MAX_NARROW_COLUMNS ? html`class="scrolls few"` : html`class="scrolls many" style="${names}"`;
   return [
-    html`<section class="card"><div class="card-head"><h2>${title}</h2></div>
+    html`
 <div ${kind}><table><thead><tr>${headings}</tr></thead><tbody>${lines}</tbody></table></div>
-${notes.map((note) => html`<p class="faint">${note}</p>`)}</section>`,
+${notes.map((note) => html`<p class="faint">${note}</p>`)}`,
   ];
 }

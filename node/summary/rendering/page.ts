@@ -2,7 +2,7 @@
 // archive and show it.
 
 import { traceUrlOf } from "../../common/trace-link.ts";
-import type { Change, Metric, Summary } from "../../core/summary-type.ts";
+import type { Change, Summary } from "../../core/summary-type.ts";
 import { peakNote } from "../agents.ts";
 import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges } from "../change-view.ts";
 import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
@@ -13,8 +13,8 @@ import { explained, hintFor } from "../judging/hints.ts";
 import { outcomeOf } from "../judging/outcome.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { bannerOf } from "../judging/verdict.ts";
-import { html, type Markup } from "../markup.ts";
-import { figuresOf, isCustom, isTrend, measuredText, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
+import { element, html, type Markup } from "../markup.ts";
+import { measuredText, metricTablesOf, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
 import {
   byGravity,
   leftOutText,
@@ -29,7 +29,8 @@ import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
-import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "./page-parts.ts";
+import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "./distribution.ts";
+import { bad, badge, chartGrid, chartSection, foldedTable, good, pageOf, table } from "./page-parts.ts";
 import { factsOf } from "./subject.ts";
 import { tilesOf } from "./tiles.ts";
 import { timelineOf } from "./timeline.ts";
@@ -53,7 +54,8 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
   const sections = [
     head(summary, title),
     thresholds(summary),
-    timeline(summary),
+    chartGrid(timelineOf(summary)),
+    distribution(summary),
     bars(summary),
     chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
     zones(summary, limit),
@@ -119,10 +121,21 @@ function thresholds(summary: Summary): Markup[] {
   return table("Thresholds", ["metric", "must be", "is", "result"], rows);
 }
 
-function timeline(summary: Summary): Markup[] {
-  const { charts, key } = timelineOf(summary);
-  const entries = key.map(({ swatch, text }) => html`<li><span class="swatch ${swatch}"></span>${text}</li>`);
-  return [chartGrid(charts), ...(key.length === 0 ? [] : [html`<ul class="key">${entries}</ul>`])];
+/** The page has no scripts, so it has every chart, and style rules show the one whose option is selected. */
+function distribution(summary: Summary): Markup[] {
+  const { choices, note } = distributionsOf(summary);
+  if (choices.length === 0) return [];
+  const options = choices.map(({ label }) => html`<option>${label}</option>`);
+  const picker = choices.length === 1 ? "" : html`<select aria-label="Endpoint">${options}</select>`;
+  const rules = choices.map(
+    (_, i) =>
+      html`.distribution:has(option:nth-child(${i + 1}):checked) figure:not(:nth-of-type(${i + 1})){display:none}`,
+  );
+  return [
+    html`<style>${rules}</style><section class="card distribution">
+<div class="card-head"><h2>${DISTRIBUTION_TITLE}</h2>${picker}</div>
+${choices.map((one) => drawDistribution(element, one))}${note === null ? "" : html`<p class="faint">${note}</p>`}</section>`,
+  ];
 }
 
 function bars(summary: Summary): Markup {
@@ -279,31 +292,28 @@ function failedCaptures(summary: Summary, limit: number): Markup[] {
   ]);
 }
 
-/** Returns the tables of the built-in trends, of the custom ones, and of the metrics of the other types. */
 function metrics(summary: Summary, limit: number): Markup[] {
-  const all = Object.entries<Metric>(summary.metrics);
+  const all = { ...summary.metrics };
   const scenarios = Object.entries(summary.scenarios);
   if (scenarios.length > 1)
-    for (const [name, scenario] of scenarios) {
-      const selector = `iteration_duration{scenario:${name}}`;
-      if (!Object.hasOwn(summary.metrics, selector)) all.push([selector, scenario.iteration_duration]);
-    }
-  const trends = all.flatMap(([name, metric]) =>
-    isTrend(metric) && metric.count > 0 ? [[name, ...STATISTICS.map((one) => trendValue(name, metric[one]))]] : [],
-  );
-  const others = all.flatMap(([name, metric]) =>
-    isTrend(metric) ? [] : [[name, metric.type, figuresOf(name, metric).join(", ")]],
-  );
+    for (const [name, scenario] of scenarios)
+      all[`iteration_duration{scenario:${name}}`] ??= scenario.iteration_duration;
   const listed = (title: string, columns: readonly string[], rows: string[][]): Markup[] => {
-    const selection = select(rows, limit, ([name]) => Number(!name!.includes("{")));
-    return tableOf(title, "metric", ["name", ...columns], selection, (row) => row);
+    const { shown, leftOut } = select(rows, limit, ([name]) => Number(!name!.includes("{")));
+    return foldedTable(title, ["name", ...columns], shown, leftOut === 0 ? [] : [leftOutText(leftOut, "metric")]);
   };
-  const { times = [], custom = [] } = Object.groupBy(trends, ([name]) => (isCustom(name!) ? "custom" : "times"));
-  return [
-    ...listed("Times", STATISTICS, times),
-    ...listed("Custom trends", STATISTICS, custom),
-    ...listed("Counters, gauges and rates", ["type", "value"], others),
-  ];
+  return metricTablesOf({ ...summary, metrics: all }).flatMap(({ titles, trends, others }) => [
+    ...listed(
+      titles[0],
+      STATISTICS,
+      trends.map((trend) => [trend.name, ...STATISTICS.map((one) => trendValue(trend.name, trend[one]))]),
+    ),
+    ...listed(
+      titles[1],
+      ["type", "value"],
+      others.map(({ name, type, text }) => [name, type, text]),
+    ),
+  ]);
 }
 
 /** Returns the table of the remaining counts: iterations, VU time, status codes, errors and bytes. */
@@ -330,5 +340,5 @@ function ledger(summary: Summary): Markup[] {
     ["Agents that reported", `${number(agents.reported)} of ${number(agents.planned)}${peakNote(summary)}`],
   ];
   const cells = rows.map(([name, value]) => [name, typeof value === "number" ? number(value) : value]);
-  return table("Counts", ["name", "value"], cells);
+  return foldedTable("Counts", ["name", "value"], cells);
 }

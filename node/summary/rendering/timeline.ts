@@ -3,7 +3,7 @@
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
 import { mean } from "../comparing/statistics.ts";
-import { bytes, duration, trim } from "../format.ts";
+import { bytes, duration, firstNames, trim } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { outageText } from "../outages.ts";
 import { hasEnded } from "../state.ts";
@@ -13,8 +13,8 @@ import { clock, counted, number } from "../words.ts";
 const REPORT_AGE_S = 1;
 /** Current rates are averaged over this time. A lower value would make low rates jump around. */
 const CURRENT_S = 3;
-/** The charts mark every event, such as a lost agent, but their legend lists only this many of the latest. */
-const MAX_LISTED_MARKS = 12;
+/** The charts mark every event, such as a lost agent, but their legend lists only this many of each kind. */
+const MAX_LISTED = 3;
 /** A low rate is averaged over about this many requests. With fewer, one more or less would look like a change. */
 const REQUESTS_PER_WINDOW = 5;
 
@@ -47,84 +47,111 @@ export function currentOf(summary: Summary, field: "requests" | "failed" | "star
   return recent.length === 0 ? null : recent.reduce((sum, value) => sum + value) / recent.length;
 }
 
-function marksOf({ series, changes = [] }: Summary): Mark[] {
-  const scaled = changes.map(({ atSeconds: atS, factor, vus }): Mark => {
-    if (vus !== undefined)
-      return { atS, label: counted(vus, "user"), text: `set to ${counted(vus, "user")}`, colour: "purple" };
-    if (factor === 0) return { atS, label: "paused", text: "paused", colour: "purple" };
-    return { atS, label: `×${trim(factor)}`, text: `scaled to ${trim(factor)} × the plan`, colour: "purple" };
-  });
-  const members = series.flatMap(({ t: atS, joined = 0, left = 0, lost = 0 }) => {
-    const all = [
-      [lost, "−", "lost", "red"],
-      [left, "−", "left", "faint"],
-      [joined, "+", "joined", "green"],
-    ] as const;
-    return all
-      .filter(([count]) => count > 0)
-      .map(([count, sign, verb, colour]): Mark => {
-        return { atS, label: sign + counted(count, "agent"), text: `${counted(count, "agent")} ${verb}`, colour };
-      });
-  });
-  return [...scaled, ...members].sort((a, b) => a.atS - b.atS);
+/** Gives the marks of one kind a single entry in the legend, so that it stays short in a run with many events. */
+function withOneText(marks: readonly Mark[]): Mark[] {
+  const text = firstNames(
+    marks.map((mark) => mark.text),
+    MAX_LISTED,
+  );
+  return marks.map((mark) => ({ ...mark, text }));
 }
 
-function outageBands({ outages = [] }: Summary): Band[] {
-  return outages.map(({ atSeconds, seconds }) => ({ fromS: atSeconds, toS: atSeconds + seconds, colour: "purple" }));
+function changeMarks({ changes = [] }: Summary): Mark[] {
+  const marks = changes.map(({ atSeconds: atS, factor, vus }): Mark => {
+    const mark = (label: string, text: string): Mark => ({
+      atS,
+      label,
+      text: `${text} at ${clock(atS)}`,
+      colour: "purple",
+    });
+    if (vus !== undefined) return mark(counted(vus, "user"), `set to ${counted(vus, "user")}`);
+    return factor === 0 ? mark("paused", "paused") : mark(`×${trim(factor)}`, `scaled to ${trim(factor)} × the plan`);
+  });
+  return withOneText(marks);
 }
 
-/**
- * Returns the spans in which a load generator was the limit, in red, or close to it, in amber. Requests that wait fill
- * the generator, so an outage is shaded only as the target's.
- */
-function bandsOf(points: readonly SeriesPoint[], outages: readonly Band[]): Band[] {
-  const widthS = intervalS(points.map(({ t }) => t));
+function memberMarks({ series, unreported = [] }: Summary): Mark[] {
+  const widthS = intervalS(series.map(({ t }) => t));
+  // The series counts a lost agent when the swarm removes it, but its load is missing from its last report on.
+  const lastReportS = (t: number): number | undefined =>
+    unreported
+      .filter(
+        ({ afterSeconds, maxSeconds }) =>
+          afterSeconds > 0 && Math.floor((afterSeconds + maxSeconds - t) / widthS + 1e-9) === 0,
+      )
+      .map(({ afterSeconds }) => afterSeconds)
+      .sort((a, b) => a - b)[0];
+  const kinds = [
+    ["lost", "−", "red"],
+    ["left", "−", "faint"],
+    ["joined", "+", "green"],
+  ] as const;
+  return kinds.flatMap(([verb, sign, colour]) => {
+    const marks = series.flatMap(({ t, [verb]: count = 0 }): Mark[] => {
+      if (count === 0) return [];
+      const atS = (verb === "lost" ? lastReportS(t) : undefined) ?? t;
+      const removed = atS < t ? ` (noticed at ${clock(t)})` : "";
+      const agents = counted(count, "agent");
+      return [{ atS, label: sign + agents, text: `${agents} ${verb} at ${clock(atS)}${removed}`, colour }];
+    });
+    return withOneText(marks);
+  });
+}
+
+function outageBands(summary: Summary): Band[] {
+  const { outages = [] } = summary;
+  const ofMany = `the target did not answer some or all requests, ${outages.length} times`;
+  return outages.map((outage) => ({
+    fromS: outage.atSeconds,
+    toS: outage.atSeconds + outage.seconds,
+    text: outages.length > MAX_LISTED ? ofMany : outageText(outage, summary),
+    colour: "purple",
+  }));
+}
+
+const GENERATOR_BANDS = {
+  bottleneck: { text: "the load generator was the limit", colour: "red" },
+  strained: { text: "the load generator was close to its limit", colour: "amber" },
+} as const;
+
+/** Requests that wait fill the generator, so an outage is shaded only as the target's. */
+function generatorBands(points: readonly SeriesPoint[], endsS: readonly number[], outages: readonly Band[]): Band[] {
   const bands: Band[] = [];
-  for (const { t, generator = "ok" } of points) {
-    if (generator === "ok" || outages.some(({ fromS, toS }) => t + widthS > fromS && t < toS)) continue;
-    const colour = generator === "bottleneck" ? "red" : "amber";
-    const fromS = t - widthS / 2;
-    const continues = bands.at(-1)?.colour === colour && bands.at(-1)!.toS >= fromS;
-    bands.push({ fromS: continues ? bands.pop()!.fromS : fromS, toS: t + widthS / 2, colour });
+  for (const [i, { t, generator = "ok" }] of points.entries()) {
+    if (generator === "ok" || outages.some(({ fromS, toS }) => endsS[i]! > fromS && t < toS)) continue;
+    const kind = GENERATOR_BANDS[generator];
+    const continues = bands.at(-1)?.colour === kind.colour && bands.at(-1)!.toS >= t;
+    bands.push({ ...kind, fromS: continues ? bands.pop()!.fromS : t, toS: endsS[i]! });
   }
   return bands;
 }
 
 /** The band is grey, because the areas below the lines are blue and green. */
 function warmUpBands({ warmUp }: Summary): Band[] {
-  return warmUp === undefined ? [] : [{ fromS: 0, toS: warmUp.seconds, colour: "faint" }];
+  const text = "the warm-up, which the results leave out";
+  return warmUp === undefined ? [] : [{ fromS: 0, toS: warmUp.seconds, text, colour: "faint" }];
 }
 
-/** Returns a run's charts and the legend for their marks and bands. `swatch` has the CSS classes of an entry's symbol. */
-export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swatch: string; text: string }[] } {
+/** A point is drawn at the end of its interval, as in Grafana. At its start, a line would move before the cause's mark. */
+function endsOf({ series, recent = [] }: Summary, points: readonly SeriesPoint[]): number[] {
+  const widthS = intervalS(series.map(({ t }) => t));
+  const isRecent = (t: number): boolean => recent.length > 0 && t >= recent[0]!.t;
+  return points.map(({ t }, i) => Math.min(t + (isRecent(t) ? 1 : widthS), points[i + 1]?.t ?? Infinity));
+}
+
+/** Returns a run's charts over time, which all have the same marks and bands. */
+export function timelineOf(summary: Summary): ChartProps[] {
   const points = completePoints(summary);
-  if (points.length === 0) return { charts: [], key: [] };
-  const marks = marksOf(summary);
+  if (points.length === 0) return [];
+  const atS = endsOf(summary, points);
   const outages = outageBands(summary);
-  const starts = outages.map(({ fromS: atS, colour }): Mark => ({ atS, label: "no answer", text: "", colour }));
+  const starts = outages.map(({ fromS, text, colour }): Mark => ({ atS: fromS, label: "no answer", text, colour }));
   const axis = {
-    atS: points.map(({ t }) => t),
-    marks: [...starts, ...marks].sort((a, b) => a.atS - b.atS),
-    bands: [...warmUpBands(summary), ...outages, ...bandsOf(points, outages)],
+    atS,
+    marks: [...starts, ...changeMarks(summary), ...memberMarks(summary)].sort((a, b) => a.atS - b.atS),
+    bands: [...warmUpBands(summary), ...outages, ...generatorBands(points, atS, outages)],
   };
-  const earlier = marks.length - MAX_LISTED_MARKS;
-  const band = (colour: Colour, state: string) =>
-    axis.bands.some((one) => one.colour === colour)
-      ? [{ swatch: `band ${colour}`, text: `the load generator was ${state}` }]
-      : [];
-  return {
-    charts: chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis })),
-    key: [
-      ...(summary.outages ?? []).map((outage) => ({ swatch: "band purple", text: outageText(outage, summary) })),
-      ...(earlier > 0 ? [{ swatch: "", text: counted(earlier, "earlier event") }] : []),
-      ...marks
-        .slice(-MAX_LISTED_MARKS)
-        .map(({ atS, text, colour }) => ({ swatch: `mark ${colour}`, text: `${text} at ${clock(atS)}` })),
-      ...warmUpBands(summary).map(() => ({ swatch: "band faint", text: "the warm-up, which the results leave out" })),
-      ...band("red", "the limit"),
-      ...band("amber", "strained"),
-    ],
-  };
+  return chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis }));
 }
 
 /** Returns over how many points rates are averaged. With under one request in each, a rate would jump between 0 and 1. */

@@ -136,7 +136,7 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await page.getByText("The connection is lost").waitFor();
     isServiceDown = false;
     await page.getByText("The connection is lost").waitFor({ state: "detached" });
-    await page.getByText("1 agent lost").waitFor();
+    await page.getByText("1 agent lost").first().waitFor();
     await page.getByText("2 agents", { exact: true }).waitFor();
   });
 
@@ -157,9 +157,16 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
 
   it("shows and downloads the numbers of the summary", async () => {
     const summary = await summaryOf(first);
+    await other.getByRole("heading", { name: "stopped" }).waitFor();
     // The killed agent may have sent requests after its last report.
     assert.ok(summary.requests.total > 0 && summary.requests.total <= received.length);
     assert.ok(received.length - summary.requests.total <= summary.iterations.lost + summary.requests.unanswered);
+    const bars = await other.locator(".distribution rect title").allTextContents();
+    const counts = bars.map((text) => Number(/: ([\d,]+)/.exec(text)![1]!.replace(",", "")));
+    assert.equal(
+      counts.reduce((sum, count) => sum + count),
+      summary.distribution.duration.count,
+    );
     await follow(other, "Statistics");
     await other
       .locator("tfoot [data-title=Requests]")
@@ -230,6 +237,19 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
       cells.filter((cell) => cell.includes(FORMULA)),
       [`'${FORMULA}`],
     );
+  });
+
+  it("shows the distribution of the endpoint that is picked with the keyboard, as the report does", async () => {
+    for (const path of [`#/runs/${second}`, `api/v1/runs/${second}/report.html`]) {
+      await other.goto(`${agents[1].apiUrl}/${path}`);
+      await other.getByLabel("Endpoint").press("End");
+      const picked = await other.locator("option:checked").textContent();
+      await other.locator("figcaption:visible", { hasText: `${picked}: ` }).waitFor();
+      assert.equal(await other.locator("figure:visible").count(), 1);
+      assert.notEqual(picked, "All requests");
+      assert.equal(await other.evaluate("document.documentElement.scrollWidth"), 380, "the page fits a phone");
+      await assertAccessible(other);
+    }
   });
 
   it("lists the runs with their verdicts, sorts them and compares two, also for a read-only token", async () => {
