@@ -120,7 +120,7 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await press(page, "Set");
     await assertAccessible(page);
     await until("40 requests a second", () => lastSecond() === 40);
-    await page.getByText("scaled to 4 × the plan").waitFor();
+    await page.getByText("scaled to 4 × the plan").first().waitFor();
   });
 
   it("shows the share and the load of each agent", async () => {
