@@ -39,7 +39,7 @@ it("a row of JMeter's results follows the rule", { skip: JMETER.skip }, (t) => {
   const file = join(temporaryFolder(), "CsvFormula.java");
   t.after(() => rmSync(join(file, ".."), { recursive: true }));
   const main = `public static void main(String[] none) throws IOException {
-    new CsvFormula(new OutputStreamWriter(System.out, "UTF-8"), ",").println(new String(System.in.readAllBytes(), "UTF-8"));
+    new CsvFormula(new PrintWriter(new OutputStreamWriter(System.out, "UTF-8"), true), ",").println(new String(System.in.readAllBytes(), "UTF-8"));
   }}`;
   writeFileSync(file, readFileSync(join(SOURCES, "CsvFormula.java"), "utf8").replace(/\}\s*$/, main));
   const input = CELLS.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join();

@@ -11,10 +11,12 @@ final class CsvFormula extends PrintWriter {
       Pattern.compile("(?<=^|[;\\r\\n])(?=[ \\t\"]*[=+\\-@\\uff1d\\uff0b\\uff0d\\uff20])");
   private static final Pattern NEGATIVE_NUMBER = Pattern.compile("-\\d+(?:\\.\\d+)?(?:[eE][+-]?\\d+)?");
 
+  private final PrintWriter to;
   private final String delimiter;
 
-  CsvFormula(Writer to, String delimiter) {
-    super(to, true);
+  CsvFormula(PrintWriter to, String delimiter) {
+    super(to);
+    this.to = to;
     this.delimiter = delimiter;
   }
 
@@ -30,7 +32,7 @@ final class CsvFormula extends PrintWriter {
         start = at + delimiter.length();
       }
     }
-    super.println(safe.append(cellOf(row.substring(start))).toString());
+    to.println(safe.append(cellOf(row.substring(start))).toString());
   }
 
   private static String cellOf(String cell) {

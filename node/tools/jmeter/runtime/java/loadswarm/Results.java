@@ -123,7 +123,7 @@ final class Results {
     event.getResult().setSaveConfig(format);
     StringWriter text = new StringWriter();
     if (format.saveAsXml()) SaveService.saveSampleResult(event, text);
-    else CSVSaveService.saveSampleResult(event, new CsvFormula(text, format.getDelimiter()));
+    else CSVSaveService.saveSampleResult(event, new CsvFormula(new PrintWriter(text), format.getDelimiter()));
     synchronized (this) {
       lines.append(text.getBuffer());
       if (lines.getBuffer().length() > MAX_LINES_LENGTH) sendLines();

@@ -87,6 +87,9 @@ final class Worker {
       TestBeanHelper.prepare((TestElement) listener);
       listener.testStarted();
     }
+    for (ResultCollector writer : script.writers)
+      if (FieldUtils.readField(writer, "out", true) instanceof PrintWriter file)
+        FieldUtils.writeField(writer, "out", new CsvFormula(file, writer.getSaveConfig().getDelimiter()), true);
     noteSubstitutes(script.tree, (HashTree) FieldUtils.readField(engine, "test", true));
     JMeterContextService.getContext().setSamplingStarted(true);
     setupData = new SetupData(script, setup);
@@ -113,10 +116,8 @@ final class Worker {
     for (int i = 0; i < paths.size(); i++) {
       String path = paths.get(i).asText();
       new File(path).getParentFile().mkdirs();
-      if (!files.containsKey(path)) {
-        Writer file = new BufferedWriter(new FileWriter(path, StandardCharsets.UTF_8, true));
-        files.put(path, new CsvFormula(file, script.writers.get(i).getSaveConfig().getDelimiter()));
-      }
+      if (!files.containsKey(path))
+        files.put(path, new PrintWriter(new FileOutputStream(path, true), true, StandardCharsets.UTF_8));
       FieldUtils.writeField(script.writers.get(i), "out", files.get(path), true);
       script.writers.get(i).setFilename(path);
     }
