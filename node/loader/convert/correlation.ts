@@ -9,10 +9,13 @@
 
 import { crc32 } from "node:zlib";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
+import { isPassword, looksLikeToken } from "./credentials.ts";
+import type { Span } from "./encoded-search.ts";
 import { findValues, type GivenValue, type RecordedResponse, tokenIn } from "./given-values.ts";
 import { createdBy, isIdName, isStrictIdName, Names, singularOf, subjectOf, wordsOf } from "./names.ts";
-import { commented, literal } from "./plan-text.ts";
+import { commented } from "./plan-text.ts";
 import type { Values } from "./recorded.ts";
+import type { Filled, Place, Secrets } from "./secrets.ts";
 import { type SentValue, wholeValue, wordsIn } from "./sent-values.ts";
 
 /** A recorded request, as far as the correlation knows it. */
@@ -47,9 +50,6 @@ const MAX_OFFERS = 50;
 const MAX_SEARCHED = 50;
 /** The words of the requests are kept as hashes in a table of this size. A smaller one would keep more unused values. */
 const WORD_SLOTS = 4 * 1024 * 1024;
-const PASSWORD = /^(?:pass(?:phrase|code)?|pwd?|\w*passw(?:or)?d)\d*$/;
-/** A password inside a longer value: an element of XML, or an argument in GraphQL. */
-const INNER_PASSWORD = /(?<=<[\w:]{0,40}password>)[^<]+|(?<=password: ?\\?")[^"\\]+/gi;
 const KEY = /^(?:(?:user)?name|slug|key|code|sku|path|url|email)$/;
 const NUMBER = /(?<![a-z\d])\d+(?![a-z\d])/gi;
 const MAX_SHOWN_CHARS = 40;
@@ -61,17 +61,7 @@ function isDistinctive(value: string): boolean {
   return (value.length >= 5 && /\d.*\d/.test(value)) || (value.length >= 16 && /\d|[a-z][A-Z].*[a-z][A-Z]/.test(value));
 }
 
-/** A field such as `show_password=true` or `reset_password_token` only speaks of a password. */
-function isPassword({ name, value }: SentValue): boolean {
-  const words = wordsOf(name);
-  if (/^(?:true|false|on|off)$/i.test(value) || ["id", "token"].includes(words.at(-1)!)) return false;
-  return words.some((word) => PASSWORD.test(word));
-}
-
-function looksLikeToken(value: string): boolean {
-  return /^[\w.~+/=-]{16,}$/.test(value) && /\d[a-z]+\d.*[a-z]|[a-z]\d+[a-z].*\d/i.test(value);
-}
-
+type Range = Pick<SentValue, "from" | "to">;
 type Named = Pick<SentValue, "name" | "value" | "place">;
 
 /** A segment such as `v1` is a version, and a form sends 0 for no object. */
@@ -99,12 +89,10 @@ function agrees(sent: SentValue, offer: Offer, isKnownId: boolean): boolean {
 }
 
 export class Correlation {
-  /** Maps each password to the name of its secret. */
-  readonly secrets = new Map<string, string>();
   /** The values that look like a token or an id and have no source, each with where it was first sent. */
   readonly unexplained = new Map<string, string>();
   readonly #variables = new Names();
-  readonly #secretNames = new Names();
+  readonly #secrets: Secrets;
   readonly #offers = new Map<string, Offer[]>();
   readonly #responses: { exchange: Exchange; response: RecordedResponse }[] = [];
   readonly #own = new Set<string>();
@@ -116,7 +104,8 @@ export class Correlation {
   readonly #sentWords = new Uint8Array(WORD_SLOTS);
 
   /** `sent` has all texts of all requests. A value of a response is kept only if they hold each of its words. */
-  constructor(sent: Iterable<string>) {
+  constructor(sent: Iterable<string>, secrets: Secrets) {
+    this.#secrets = secrets;
     for (const text of sent)
       for (const form of [text, text.replace(/%(?:25)*[\da-f]{2}|\\u[\da-f]{4}|\\./gi, " ")])
         for (const [word] of form.matchAll(/[a-z\d]+/gi)) this.#sentWords[crc32(word) % WORD_SLOTS] = 1;
@@ -160,34 +149,37 @@ export class Correlation {
     return !offers.some((offer) => offer.exchange !== exchange && isSame(offer.given));
   }
 
-  /** Returns a text of a request as a template. `encodes` says that a plan percent-encodes the variables in it. */
-  templateOf(exchange: Exchange, text: string, values: readonly SentValue[], where: Part, encodes: boolean): string {
-    let template = "";
-    let at = 0;
-    for (const whole of values) {
-      const expression = this.#expressionFor(exchange, text, whole, where, encodes);
-      const parts = expression === null ? this.#inWords(exchange, text, whole, where) : [{ ...whole, expression }];
-      if (parts.length === 0) this.#leave(exchange, whole, where);
-      for (const part of parts) {
-        template += `${literal(text.slice(at, part.from), true)}{{ ${part.expression} }}`;
-        at = part.to;
-      }
-    }
-    return template + literal(text.slice(at));
-  }
-
-  secretFor(password: string): string {
-    return `secret.${this.secrets.getOrInsertComputed(password, () => this.#secretNames.take("password"))}`;
+  /** Returns a text of a request as a template. */
+  templateOf(exchange: Exchange, text: string, values: readonly SentValue[], where: Part, place: Place): string {
+    const spans = this.#secrets.spansIn(text, place);
+    const encodes = place.format === "url" || place.format === "form";
+    const spansAt = (sent: Range): Span[] => spans.filter(({ from, to }) => from < sent.to && sent.from < to);
+    const filled = values.flatMap((whole): Filled[] => {
+      const hidden = spansAt(whole);
+      const isLogin = whole.value !== "" && isPassword(whole.name, whole.value);
+      if (isLogin) this.#logins.add(exchange);
+      // A capture may stand for a whole credential, but must not leave a part of one in the plan.
+      const mayCapture = !isLogin && hidden.every(({ from, to }) => whole.from <= from && to <= whole.to);
+      const expression = mayCapture ? this.#expressionFor(exchange, text, whole, where, encodes) : null;
+      if (expression !== null) return [{ ...whole, expression }];
+      const parts = this.#inWords(exchange, text, whole, where, hidden);
+      if (hidden.length > 0) this.#own.add(keyOf(whole));
+      else if (parts.length === 0) this.#leave(exchange, whole, where);
+      return parts;
+    });
+    const captured = new Set(filled.flatMap(spansAt));
+    const parts = [...filled, ...spans.filter((span) => !captured.has(span))].sort((a, b) => a.from - b.from);
+    return this.#secrets.templateOf(text, place, parts, ({ name, value }) => {
+      const offers = this.#candidatesFor(wholeValue(value, name, "")).filter(({ given }) => !given.isUrlEncoded);
+      return offers.reduce<string | null>((found, offer) => found ?? this.#variableOf(offer, exchange), null);
+    });
   }
 
   #expressionFor(exchange: Exchange, text: string, sent: SentValue, where: Part, encodes: boolean): string | null {
-    const { value, name } = sent;
+    const { value } = sent;
     if (value === "") return null;
     const isEncoded = sent.isUrlEncoded && text.slice(sent.from, sent.to) !== value;
     const filter = isEncoded && !encodes ? " | urlencode" : "";
-    if (isPassword(sent)) this.#logins.add(exchange);
-    if (isPassword(sent) || (this.secrets.has(value) && name !== "" && value.length >= 8))
-      return this.secretFor(value) + filter;
     for (const offer of this.#candidatesFor(sent)) {
       // A plan has no filter that decodes, so an encoded capture can only go where it is encoded too.
       if (offer.given.isUrlEncoded && !sent.isUrlEncoded) continue;
@@ -221,21 +213,14 @@ export class Correlation {
     return found;
   }
 
-  /** Finds passwords and ids inside a longer value, such as a GraphQL query, an XML body or a URL in a parameter. */
-  #inWords(exchange: Exchange, text: string, whole: SentValue, where: Part): (SentValue & { expression: string })[] {
-    const { from, to } = whole;
-    const partOf = ({ 0: word, index }: RegExpExecArray, name: string): SentValue =>
-      wholeValue(text.slice(0, from + index + word.length), name, "", from + index);
-    const written = text.slice(from, to);
-    const passwords = Array.from(written.matchAll(INNER_PASSWORD), (match) => partOf(match, "password"));
+  /** Finds ids inside a longer value, such as a GraphQL query, an XML body or a URL in a parameter. */
+  #inWords(exchange: Exchange, text: string, whole: SentValue, where: Part, hidden: readonly Span[]): Filled[] {
     const isText = isCredentialName(whole.name) || /^[\d.:TZ+-]+$/.test(whole.value);
-    const ids = wordsIn(text, whole)
+    return [...wordsIn(text, whole)]
       .filter((word) =>
         isDistinctive(word.value) ? this.#offers.has(word.value) : !isText && /^\d+$/.test(word.value),
       )
-      .filter((word) => passwords.every((password) => word.to <= password.from || word.from >= password.to));
-    return [...passwords, ...ids]
-      .sort((a, b) => a.from - b.from)
+      .filter((word) => hidden.every(({ from, to }) => word.to <= from || word.from >= to))
       .flatMap((part) => {
         const expression = this.#expressionFor(exchange, text, part, where, false);
         if (expression === null && (part.name !== "" || part.place !== "")) this.#judge(exchange, part, where);
@@ -247,9 +232,12 @@ export class Correlation {
     const { exchange, given } = offer;
     if (offer.variable === undefined) {
       const capture = given.capture();
-      offer.variable = capture === null ? null : this.#variables.take(given.name, given.place);
+      const secrets = this.#secrets;
+      // A capture may quote the text around its value, and a variable is named after that text.
+      const isUsable = capture !== null && !secrets.occursIn(Object.values(capture).join(" ").replaceAll("\\", ""));
+      offer.variable = isUsable ? this.#variables.take(secrets.masked(given.name), secrets.masked(given.place)) : null;
       const isHarmless = given.value.length <= 12 && !isCredentialName(given.name) && /^[\w-]+$/.test(given.value);
-      const was = isHarmless ? ` It was ${given.value} in the recording.` : "";
+      const was = isHarmless && !secrets.occursIn(given.value) ? ` It was ${given.value} in the recording.` : "";
       if (offer.variable !== null)
         exchange.captures[offer.variable] = commented(capture!, `A later step sends this.${was}`);
     }
@@ -260,7 +248,7 @@ export class Correlation {
   /** Notes whether a value may name an object of the recording. Without a `source`, it stays as it was recorded. */
   #judge(exchange: Exchange, sent: SentValue, where: Part, source?: Offer): void {
     const { name, value } = sent;
-    const isSecret = isCredentialName(name) || this.secrets.has(value) || value.search(INNER_PASSWORD) >= 0;
+    const isSecret = isCredentialName(name) || (source !== undefined && this.#secrets.occursIn(value));
     if (isSecret || where === "cookies" || (where === "headers" && !/^x-.*id$/.test(name))) return;
     const offers = this.#offers.get(value) ?? [];
     const shown = `"${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}"`;

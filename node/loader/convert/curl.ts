@@ -2,18 +2,24 @@
 
 import { isIP } from "node:net";
 import { basename, extname } from "node:path";
+import { percentDecoded } from "../../common/percent-decoded.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { METHOD_NAME } from "../../plan/protocols/http.ts";
+import { formatOfType, METHOD_NAME } from "../../plan/protocols/http.ts";
+import { isMap, mapOrEmpty } from "../../plan/syntax/is-map.ts";
+import { stringsIn } from "../../plan/syntax/template.ts";
 import { readText } from "../files/plan-file.ts";
+import { type Credential, credentialsOf, ofLogin } from "./credentials.ts";
 import { type CurlOptions, LEFT_OUT, readOptions } from "./curl-options.ts";
 import { mediaTypeOf } from "./http.ts";
-import { filled, literal } from "./plan-text.ts";
-import { type Conversion, type Recorded, type Values, credentialNotes, planOf, refusal } from "./recorded.ts";
+import { filled } from "./plan-text.ts";
+import { type Conversion, type Recorded, type Values, planOfSteps, refusal, stepOf } from "./recorded.ts";
+import { type Place, Secrets } from "./secrets.ts";
 import { type Command, ShellError, splitCommands } from "./shell-words.ts";
 
 /** The most redirects that a plan can follow. curl itself follows up to 50. */
 const MAX_REDIRECTS = 20;
 const DATA = ["data", "data-ascii", "data-raw", "data-binary", "data-urlencode", "json"];
+const PROXY_LOGIN = /\/\/([^:/]*):(.+)@/;
 const CURL = /^curl(?:\.exe)?$/i;
 
 /** Returns true if the text begins with a curl command, which may follow comment lines or a `$` prompt. */
@@ -50,10 +56,72 @@ export function convertCurl(commands: readonly Command[], file: string | null): 
     notes.push(
       "the commands differ in TLS, proxy or HTTP version; the plan has those of the first, so convert the others apart if they need their own",
     );
-  return { plan: planOf("curl", requests, settings), notes: [...notes, ...credentialNotes(requests)] };
+  const nameOf = (i: number): string => (requests.length === 1 ? "the command" : `request ${i + 1}`);
+  const proxy = String(settings["proxy"] ?? "");
+  const [, user, password] = PROXY_LOGIN.exec(proxy)?.map(percentDecoded) ?? [];
+  const secrets = new Secrets([
+    ...requests.flatMap((request, i) => [...credentialsIn(request, nameOf(i))]),
+    ...(password === undefined ? [] : ofLogin(user!, password, "--proxy")),
+  ]);
+  // A plan encodes the secret in its proxy's URL, and allows no filter there.
+  if (password !== undefined)
+    settings["proxy"] = proxy.replace(PROXY_LOGIN, (_, name) => `//${name}:{{ ${secrets.referenceTo(password)} }}@`);
+  const urls = requests.map(({ url }) => url);
+  const steps = requests.map((request, i) => concealedStep(request, urls[0]!.origin, secrets, nameOf(i)));
+  const plan = planOfSteps("curl", urls, steps, settings);
+  return { plan, notes: [...notes, ...secrets.finish(plan)] };
 }
 
-/** One curl command. */
+const contentTypeOf = ({ headers }: Recorded): string => headers.find(([name]) => name === "content-type")?.[1] ?? "";
+
+function* credentialsIn(request: Recorded, of: string): Generator<Credential> {
+  const { url, headers, keys } = request;
+  const { bearer, basic, digest } = mapOrEmpty(keys["auth"]);
+  const { username, password } = mapOrEmpty(basic ?? digest);
+  const { secretKey } = mapOrEmpty(mapOrEmpty(keys["sign"])["aws"]);
+  if (typeof password === "string") yield* ofLogin(String(username), password, `the login of ${of}`);
+  if (typeof secretKey === "string" && secretKey !== "")
+    yield { value: secretKey, name: "secret_key", place: `the secret key in --user of ${of}`, isPassword: false };
+  if (typeof bearer === "string" && bearer !== "")
+    yield { value: bearer, name: "token", place: `the value of --oauth2-bearer of ${of}`, isPassword: false };
+  const fields = Object.entries(mapOrEmpty(keys["multipart"])).flatMap(([name, parts]) =>
+    [parts]
+      .flat()
+      .flatMap((part) => stringsIn(isMap(part) ? part["value"] : part).map((text) => [name, text] as const)),
+  );
+  const body = String(keys["body"] ?? "");
+  yield* credentialsOf({ url: url.href, headers, fields, body, contentType: contentTypeOf(request) }, of);
+}
+
+/** Turns the texts of a request into templates. `of` names the request in a note. */
+function concealedStep(request: Recorded, origin: string, secrets: Secrets, of: string): Values {
+  const templateOf = (text: string, format: Place["format"], part: string, name?: string): string =>
+    secrets.templateOf(text, { format, name, shown: `the ${part} of ${of}` });
+  const inFields = (value: unknown, name: string): unknown => {
+    // Without a password curl asks for one, so the plan takes it from the environment.
+    if (value === null) return "{{ env.PASSWORD }}";
+    if (Array.isArray(value)) return value.map((each) => inFields(each, name));
+    if (!isMap(value)) return templateOf(String(value), "text", `field ${name}`, name);
+    const inner = Object.entries(value).map(([key, each]) => {
+      const isPath = key === "file" || key === "type";
+      return [key, isPath ? each : inFields(each, key === "value" ? name : key)];
+    });
+    return Object.fromEntries(inner);
+  };
+  const keys = { ...request.keys };
+  for (const key of ["auth", "sign"]) if (key in keys) keys[key] = inFields(keys[key], key);
+  if (typeof keys["body"] === "string")
+    keys["body"] = templateOf(keys["body"], formatOfType(contentTypeOf(request)), "body");
+  if (isMap(keys["multipart"]))
+    keys["multipart"] = Object.fromEntries(
+      Object.entries(keys["multipart"]).map(([name, part]) => [templateOf(name, "text", "form"), inFields(part, name)]),
+    );
+  return stepOf({ ...request, keys }, origin, (text, header) =>
+    header === undefined ? templateOf(text, "url", "URL") : templateOf(text, "text", `header ${header}`, header),
+  );
+}
+
+/** One curl command. Its requests have plain texts, which are not templates yet. */
 class Call {
   readonly #options: CurlOptions;
   readonly #place: string;
@@ -178,14 +246,13 @@ class Call {
     if (this.#all("header").some((line) => /^authorization:/i.test(line))) return {};
     if (login === undefined && this.#has("aws-sigv4"))
       throw refusal(`${this.#place}--aws-sigv4 has no keys`, "Add --user ACCESS_KEY:SECRET_KEY.");
-    if (login === undefined) return bearer === undefined ? {} : { auth: { bearer: literal(bearer) } };
+    if (login === undefined) return bearer === undefined ? {} : { auth: { bearer: bearer } };
     const [username = "", ...rest] = login.split(":");
-    // Without a password curl asks for one, so the plan takes it from the environment.
-    const password = rest.length === 0 ? "{{ env.PASSWORD }}" : literal(rest.join(":"));
+    const password = rest.length === 0 ? null : rest.join(":");
     if (this.#has("aws-sigv4"))
-      return { sign: { aws: { ...this.#awsScope(url), accessKey: literal(username), secretKey: password } } };
+      return { sign: { aws: { ...this.#awsScope(url), accessKey: username, secretKey: password } } };
     // If both --basic and --digest are given, curl chooses Digest, which is safer.
-    return { auth: { [this.#has("digest") ? "digest" : "basic"]: { username: literal(username), password } } };
+    return { auth: { [this.#has("digest") ? "digest" : "basic"]: { username, password } } };
   }
 
   /** As in curl, a region or service that --aws-sigv4 omits is taken from the host, `SERVICE.REGION.amazonaws.com`. */
@@ -197,7 +264,7 @@ class Call {
     if (`${provider}:${prefix}`.toLowerCase() !== "aws:amz")
       throw refusal(`${this.#place}a plan can sign only for the provider aws:amz`, hint);
     if (!region || !service) throw refusal(`${this.#place}--aws-sigv4 lacks the region or the service`, hint);
-    return { region: literal(region), service: literal(service) };
+    return { region, service };
   }
 
   #limits(): Values {
@@ -234,11 +301,11 @@ class Call {
     const [option, value = ""] = data[0] ?? [];
     if (data.length === 1 && /^@(?!-$)/.test(value) && (option === "data-binary" || option === "json"))
       return { bodyFile: value.slice(1) };
-    return data.length === 0 ? {} : { body: literal(this.#joined(data)) };
+    return data.length === 0 ? {} : { body: this.#joined(data) };
   }
 
   #part(option: string, written: string): unknown {
-    if (option === "form-string") return literal(written);
+    if (option === "form-string") return written;
     const [content = "", ...parameters] = written.split(/;\s*(?=(?:type|filename)=)/);
     const unquoted = (text: string): string => /^"(.*)"$/s.exec(text)?.[1]?.replace(/\\(["\\])/g, "$1") ?? text;
     const keys = Object.fromEntries(
@@ -246,7 +313,7 @@ class Call {
     );
     const path = unquoted(content.slice(1));
     if (content.startsWith("@")) return { file: path, type: mediaTypeOf(extname(path)), ...keys };
-    const value = literal(content.startsWith("<") ? this.#read(path) : unquoted(content));
+    const value = content.startsWith("<") ? this.#read(path) : unquoted(content);
     return parameters.length === 0 ? value : { value, ...keys };
   }
 

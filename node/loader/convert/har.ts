@@ -1,16 +1,19 @@
 // Converts a HAR file, as the developer tools of browsers and proxies write it, to a plan that repeats the visit.
 
+import { isUtf8 } from "node:buffer";
 import { isIP } from "node:net";
 import * as v from "valibot";
 import { LIMITS } from "../../plan/defaults.ts";
-import { METHOD_NAME } from "../../plan/protocols/http.ts";
+import { formatOfType, METHOD_NAME } from "../../plan/protocols/http.ts";
 import { firstNames } from "../../summary/format.ts";
 import { Correlation, type Exchange } from "./correlation.ts";
+import { basicLoginOf, type Credential, credentialsOf } from "./credentials.ts";
 import type { RecordedResponse } from "./given-values.ts";
 import { isReadMethod, isTransportHeader } from "./http.ts";
-import { collectionOf, createdBy, isActionName, secretsNote } from "./names.ts";
-import { filled, literal } from "./plan-text.ts";
+import { collectionOf, createdBy, isActionName } from "./names.ts";
+import { filled } from "./plan-text.ts";
 import { type Conversion, type Values, planOfSteps, refusal, stepOf } from "./recorded.ts";
+import { type Place, Secrets } from "./secrets.ts";
 import { routeOf, valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "./sent-values.ts";
 
 /** The shortest gap between requests that becomes think time. A shorter gap is the browser's work, not the user's. */
@@ -98,9 +101,11 @@ export function convertHar(text: string, file: string, name: string, options: Ha
     throw refusal(`${file} has ${kept.length} requests, and a plan may have ${LIMITS.requests}`, SIZE_HINT);
   const countSize = sizeCounter(file);
   const jar = new Map<string, string | null>();
-  const correlation = new Correlation(kept.values().flatMap(textsOf));
+  // An entry that is left out, such as a login at another site, may show that a value is a credential.
+  const secrets = new Secrets(all.values().flatMap(credentialsIn));
+  const correlation = new Correlation(kept.values().flatMap(textsOf), secrets);
   const steps = kept.map((entry) => {
-    const step = requestOf(entry, kept[0]!.url!.origin, jar, correlation, notes);
+    const step = requestOf(entry, kept[0]!.url!.origin, jar, { correlation, secrets }, notes);
     countSize(entry, step);
     correlation.addResponse(entry, responseOf(entry, file));
     return step;
@@ -116,7 +121,8 @@ export function convertHar(text: string, file: string, name: string, options: Ha
     flowOf(kept, steps),
   );
   notes.push(...correlationNotes(kept, correlation), ...sanitizedNote(kept, creator), ...ownershipNotes(kept));
-  return { plan, notes: notes.map((note) => `${file}: ${note}`) };
+  const shown = [...notes.map((note) => secrets.masked(note)), ...secrets.finish(plan)];
+  return { plan, notes: shown.map((note) => `${file}: ${note}`) };
 }
 
 /** Steps are counted and not requests, because a captured value such as a form's state takes no room in a plan. */
@@ -138,6 +144,22 @@ function sizeCounter(file: string): (entry: Entry, step: Values) => void {
 function textsOf({ request: { url, headers, cookies, postData } }: Entry): string[] {
   const fields = [...headers, ...cookies, ...(postData?.params ?? [])];
   return [url, postData?.text ?? "", ...fields.map(({ name, value }) => `${name} ${value}`)];
+}
+
+function credentialsIn({ number, request: { url, headers, cookies, postData } }: Entry): Iterable<Credential> {
+  const { text, encoding, mimeType = "", params = [] } = postData ?? {};
+  const texts = {
+    url,
+    headers: [
+      ...headers.map(({ name, value }) => [name, value] as const),
+      ...cookies.map(({ name, value }) => ["cookie", `${name}=${value}`] as const),
+    ],
+    // Beside a text, some browsers give the fields of a form without decoding them.
+    fields: text ? [] : params.map(({ name, value }) => [name, value] as const),
+    body: encoding === "base64" ? Buffer.from(text ?? "", "base64").toString() : (text ?? ""),
+    contentType: mimeType,
+  };
+  return credentialsOf(texts, `entry ${number}`);
 }
 
 /** Chrome's default export has no trace of the headers that it has removed, so only their absence shows it. */
@@ -176,8 +198,8 @@ function listedDoubts(doubts: ReadonlySet<string>): string {
   return [...doubts].slice(0, MAX_DOUBTS).join("; ") + (more > 0 ? `; and ${more} more` : "");
 }
 
-function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: Correlation): string[] {
-  const notes = secretsNote([...secrets.values()]);
+function correlationNotes(entries: readonly Entry[], { unexplained }: Correlation): string[] {
+  const notes: string[] = [];
   const empty = entries.filter(
     ({ response: { status, content } }) =>
       status < 300 && status !== 204 && /json|html/.test(content.mimeType) && !content.text,
@@ -293,7 +315,7 @@ function requestOf(
   entry: Entry,
   origin: string,
   jar: Map<string, string | null>,
-  correlation: Correlation,
+  { correlation, secrets }: { correlation: Correlation; secrets: Secrets },
   notes: string[],
 ): Values {
   const { request, response } = entry;
@@ -303,30 +325,46 @@ function requestOf(
   const inHeaders = valuesOf(request.headers, "cookie").flatMap((line) => line.split(";"));
   const sent = inHeaders.length > 0 ? inHeaders : request.cookies.map(({ name, value }) => `${name}=${value}`);
   const place = collectionOf(routeOf(url));
+  const at = placesIn(entry);
   const cookies: Values = {};
   for (const [, name, value] of sent.map((pair) => /^\s*([^=]+)=(.*)$/.exec(pair) ?? [])) {
     if (name === undefined || jar.get(name) === null || jar.get(`${url.hostname} ${name}`) === value) continue;
     jar.set(`${url.hostname} ${name}`, value!);
-    cookies[name] = correlation.templateOf(entry, value!, [wholeValue(value!, name, place)], "cookies", false);
+    cookies[name] = correlation.templateOf(
+      entry,
+      value!,
+      [wholeValue(value!, name, place)],
+      "cookies",
+      at("cookie", `cookie ${name}`, name),
+    );
   }
   const set = valuesOf(response.headers, "set-cookie").map((line) => line.split("=")[0]!.trim());
   for (const name of [...set, ...response.cookies.map((cookie) => cookie.name)]) jar.set(name, null);
   const headers = request.headers.map(({ name, value }) => [name.toLowerCase(), value] as const);
   const type = request.postData?.mimeType ?? "";
   if (type !== "" && !headers.some(([name]) => name === "content-type")) headers.push(["content-type", type]);
-  const body = bodyOf(entry, notes, (text, field) => {
-    const values = field === undefined ? valuesInBody(text, type, place) : [wholeValue(text, field, place)];
-    return correlation.templateOf(entry, text, values, "body", type.includes("urlencoded"));
-  });
-  const auth = basicAuthOf(valuesOf(request.headers, "authorization")[0] ?? "", correlation);
+  const format = formatOfType(headers.find(([name]) => name === "content-type")?.[1] ?? "");
+  const plain = (text: string): string => secrets.templateOf(text, at("text", "body"));
+  const body = bodyOf(entry, notes, plain, (text, field) =>
+    field === undefined
+      ? correlation.templateOf(entry, text, valuesInBody(text, type, place), "body", at(format, "body"))
+      : correlation.templateOf(
+          entry,
+          text,
+          [wholeValue(text, field, place)],
+          "body",
+          at("text", `field ${field}`, field),
+        ),
+  );
+  const auth = basicAuthOf(valuesOf(request.headers, "authorization")[0] ?? "", secrets, at("text", "Basic login"));
   const isReplaced = (name: string): boolean =>
     name === "cookie" ||
     (name === "content-type" && "multipart" in body) ||
     (name === "authorization" && "auth" in auth);
   const templateOf = (text: string, header?: string): string => {
-    if (header === undefined) return correlation.templateOf(entry, text, valuesInUrl(text), "URL", true);
+    if (header === undefined) return correlation.templateOf(entry, text, valuesInUrl(text), "URL", at("url", "URL"));
     const values = OF_THE_BROWSER.test(header) || isTransportHeader(header) ? [] : valuesInHeader(header, text, place);
-    return correlation.templateOf(entry, text, values, "headers", false);
+    return correlation.templateOf(entry, text, values, "headers", at("text", `header ${header}`, header));
   };
   const templateKeys = { ...filled("cookies", cookies), ...auth, ...body };
   // A recorded 304 may be a 200 when the plan runs, because a new user has nothing in its cache.
@@ -343,15 +381,25 @@ function requestOf(
   );
 }
 
-function basicAuthOf(header: string, correlation: Correlation): Values {
-  const login = Buffer.from(/^Basic (.+)/i.exec(header)?.[1] ?? "", "base64").toString();
-  const [, username, password] = /^([^:]*):(.+)$/s.exec(login) ?? [];
-  if (password === undefined) return {};
-  return { auth: { basic: { username: literal(username!), password: `{{ ${correlation.secretFor(password)} }}` } } };
+function placesIn({ number }: Entry): (format: Place["format"], part: string, name?: string) => Place {
+  return (format, part, name) => ({ format, name, shown: `the ${part} of entry ${number}` });
 }
 
-/** `templateOf` takes the whole body, or the value of one `field` of a multipart body. */
-function bodyOf(entry: Entry, notes: string[], templateOf: (text: string, field?: string) => string): Values {
+/** A header that `auth` would not write in the same way stays a header. */
+function basicAuthOf(header: string, secrets: Secrets, place: Place): Values {
+  const { user, password } = basicLoginOf(header) ?? {};
+  if (!password || header !== `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`) return {};
+  const basic = { username: secrets.templateOf(user!, place), password: `{{ ${secrets.referenceTo(password)} }}` };
+  return { auth: { basic } };
+}
+
+/** `templateOf` takes the whole body, or the value of one `field` of a multipart body. `plain` captures nothing. */
+function bodyOf(
+  entry: Entry,
+  notes: string[],
+  plain: (text: string) => string,
+  templateOf: (text: string, field?: string) => string,
+): Values {
   const { postData, bodySize } = entry.request;
   const { text, encoding, mimeType = "", params = [] } = postData ?? {};
   const lacksFile =
@@ -362,8 +410,13 @@ function bodyOf(entry: Entry, notes: string[], templateOf: (text: string, field?
     );
   const fields = text && mimeType.startsWith("multipart/form-data") ? textFieldsOf(text) : null;
   if (fields !== null)
-    return { multipart: Object.fromEntries(fields.map(([name, value]) => [literal(name), templateOf(value, name)])) };
-  if (text) return { body: encoding === "base64" ? { base64: text } : templateOf(text) };
+    return { multipart: Object.fromEntries(fields.map(([name, value]) => [plain(name), templateOf(value, name)])) };
+  if (text && encoding !== "base64") return { body: templateOf(text) };
+  if (text) {
+    const [base64, bytes] = [plain(text), Buffer.from(text, "base64")];
+    // As text, a body needs only its credentials replaced, and not all of it.
+    return { body: base64 !== text && isUtf8(bytes) ? templateOf(bytes.toString()) : { base64 } };
+  }
   if (params.length === 0) return {};
   if (!mimeType.startsWith("multipart/"))
     return {
@@ -372,8 +425,8 @@ function bodyOf(entry: Entry, notes: string[], templateOf: (text: string, field?
       ),
     };
   const parts = params.map(({ name, value, fileName }) => [
-    name,
-    fileName ? { value: literal(value), filename: literal(fileName) } : templateOf(value, name),
+    plain(name),
+    fileName ? { value: plain(value), filename: plain(fileName) } : templateOf(value, name),
   ]);
   return { multipart: Object.fromEntries(parts) };
 }

@@ -1,6 +1,7 @@
 // Compares the names of ids, and names the variables of a converted plan.
 
 import { BUILTINS } from "../../plan/syntax/template.ts";
+import { firstNames } from "../../summary/format.ts";
 
 /** These words say that a value identifies something, but not what. */
 const ID_WORD = /^(?:id|ids|uid|gid|sid|uuid|guid|pk|key|number|no|index|code|slug|ref|sku|name)$/;
@@ -15,6 +16,7 @@ const LAST_ACTION =
 const CREATION = /^(?:add|new|create)$/;
 const TAKEN = ["env", "secret", "true", "false", "null", "and", "or", "not", "in", ...Object.keys(BUILTINS)];
 const MAX_NAME_CHARS = 40;
+const MAX_LISTED_SECRETS = 50;
 
 /** Splits `orderId`, `order_id` and `Order-ID` alike. */
 export function wordsOf(name: string): string[] {
@@ -83,6 +85,9 @@ export class Names {
 /** Tells the user how to give a plan its secrets. */
 export function secretsNote(names: readonly string[]): string[] {
   if (names.length === 0) return [];
-  const what = names.length === 1 ? `the secret ${names[0]}; put it` : `the secrets ${names.join(", ")}; put each`;
-  return [`the plan needs ${what} into a file of that name, and give its folder as --secrets-dir`];
+  const what =
+    names.length === 1
+      ? `the secret ${names[0]}; put it`
+      : `the secrets ${firstNames(names, MAX_LISTED_SECRETS)}; put each`;
+  return [`the plan needs ${what} into a file of that name, and run the plan with --secrets-dir FOLDER`];
 }

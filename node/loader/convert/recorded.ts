@@ -2,9 +2,9 @@
 
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { requestKeysOf } from "../../plan/protocols/http.ts";
-import { isCredentialName, maskText } from "../../plan/syntax/secrets.ts";
+import { maskText } from "../../plan/syntax/secrets.ts";
 import { isTransportHeader } from "./http.ts";
-import { filled, literal } from "./plan-text.ts";
+import { filled } from "./plan-text.ts";
 
 export type Values = Record<string, unknown>;
 
@@ -31,7 +31,7 @@ export interface Recorded {
 export function stepOf(
   { method, url, headers, keys }: Recorded,
   origin: string,
-  templateOf = (text: string, _header?: string): string => literal(text),
+  templateOf: (text: string, header?: string) => string,
 ): Values {
   const kept = new Map<string, string>();
   for (const [written, value] of headers) {
@@ -61,19 +61,8 @@ function takeSharedHeaders(steps: readonly Values[]): Values {
 
 /**
  * Builds a plan that sends the requests only once, because repeating a recorded request may do harm. `settings` has
- * further keys of the plan, and the `http` of its `defaults`.
+ * further keys of the plan, and the `http` of its `defaults`. `flow` has the same `steps`, perhaps in groups and with pauses.
  */
-export function planOf(name: string, requests: readonly Recorded[], settings: Values): Values {
-  const urls = requests.map(({ url }) => url);
-  return planOfSteps(
-    name,
-    urls,
-    requests.map((request) => stepOf(request, urls[0]!.origin)),
-    settings,
-  );
-}
-
-/** `flow` has the same `steps`, perhaps in groups and with pauses. */
 export function planOfSteps(
   name: string,
   urls: readonly URL[],
@@ -91,32 +80,6 @@ export function planOfSteps(
     scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow } },
     thresholds: steps.some((step) => "expect" in step) ? THRESHOLDS : { http_req_failed: THRESHOLDS.http_req_failed },
   };
-}
-
-/** Names the credentials that the requests contain, but never their values. */
-export function credentialNotes(requests: readonly Recorded[]): string[] {
-  const found = new Set<string>();
-  for (const { url, headers, keys } of requests) {
-    const add = (kind: string, names: Iterable<string>): void => {
-      for (const name of names) if (isCredentialName(name)) found.add(`the ${kind} ${name}`);
-    };
-    add(
-      "header",
-      headers.map(([name]) => name.toLowerCase()),
-    );
-    add("parameter", url.searchParams.keys());
-    add("field", Object.keys(keys["multipart"] ?? keys["form"] ?? {}));
-    const body = typeof keys["body"] === "string" ? keys["body"] : "";
-    add(
-      "field",
-      Array.from(body.matchAll(/(?:^|[&"])([\w.-]{1,64})(?:=|"\s*:|"\r\n)/g), ([, name]) => name!),
-    );
-    for (const name of Object.keys(keys["cookies"] ?? {})) found.add(`the cookie ${name}`);
-    for (const key of ["auth", "sign"]) if (keys[key] !== undefined) found.add(key);
-  }
-  if (found.size === 0) return [];
-  const remedy = "replace each with {{ secret.NAME }} or with a capture from the login before you share the plan";
-  return [`the plan contains credentials in ${[...found].join(", ")}; they may expire, so ${remedy}`];
 }
 
 export function refusal(message: string, hint: string): LoadswarmError {

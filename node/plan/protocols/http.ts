@@ -241,6 +241,11 @@ function bodyFormatOf(step: RequestOptions, headers: Readonly<Record<string, str
   if (step.form !== undefined) return "form";
   if (typeof step.body !== "string") return "text";
   const [, contentType = ""] = Object.entries(headers).find(([name]) => name.toLowerCase() === "content-type") ?? [];
+  return formatOfType(contentType);
+}
+
+/** Returns the format of a text body, which decides how the values of its variables are escaped. */
+export function formatOfType(contentType: string): BodyFormat {
   const mediaType = contentType.split(";", 1)[0]!.trim().toLowerCase();
   return JSON_TYPE.test(mediaType) ? "json" : mediaType === FORM_TYPE ? "form" : "text";
 }

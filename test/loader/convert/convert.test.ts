@@ -7,16 +7,16 @@ import { runCli } from "../../cli/fake-io.ts";
 import { convertAndSend, receivedFrom, write } from "./support.ts";
 
 describe("a curl command", () => {
-  it("is read from a file as browsers copy it, and its credentials are named but not shown", async () => {
+  it("is read from a file as browsers copy it, and its credential becomes a secret", async () => {
     const forBash = (url) =>
       `curl '${url}/a' \\\n  -H 'authorization: Bearer s3' \\\n  --data-raw $'{"a":"it\\'s\\n"}'`;
     const forCmd = (url) =>
       `curl ^"${url}/a^" ^\r\n  -H ^"authorization: Bearer s3^" ^\r\n  --data-raw ^"^{^\\^"a^\\^":^\\^"it's^\r\n\r\n^\\^"^}^"`;
     for (const textOf of [forBash, forCmd]) {
       const [line] = await receivedFrom(async (url) => {
-        const { notes } = await convertAndSend([write("copied.txt", textOf(url))]);
-        assert.match(notes, /credentials in the header authorization/);
-        assert.doesNotMatch(notes, /s3/);
+        const { plan, notes } = await convertAndSend([write("copied.txt", textOf(url))], { token: "s3" });
+        assert.match(notes, /the secret token must hold what follows "Bearer "/);
+        assert.doesNotMatch(notes + JSON.stringify(plan), /s3/);
       });
       assert.ok(
         line.endsWith(
@@ -85,7 +85,7 @@ describe("a HAR file", () => {
 
   it("is repeated with its pauses, and with the cookies that the target sets now", async () => {
     let result;
-    const received = await receivedFrom(async (url) => (result = await convertAndSend([harOf(url)])));
+    const received = await receivedFrom(async (url) => (result = await convertAndSend([harOf(url)], { api_key: "k" })));
     assert.deepEqual(received, [
       "GET /page | cookie: theme=dark | x-app: 1",
       'POST /login | content-type: application/json | cookie: theme=dark | x-app: 1 | {"note":"{{x}}","api_key":"k"}',
@@ -102,7 +102,7 @@ describe("a HAR file", () => {
       /entry 5: .*no response/,
     ])
       assert.match(result.notes, note);
-    assert.match(result.notes, /look like credentials or ids .*api_key in the body of entry 6/);
+    assert.match(result.notes, /the secret api_key must hold the value of api_key in the body of entry 6/);
   });
 
   it("keeps static files and other hosts on request", async () => {

@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { runCli } from "../../cli/fake-io.ts";
 import { convertAndSend, folder, receivedFrom, write } from "./support.ts";
 
+const SECRETS = { password: "p:w", secret_key: "p:w", token: "t" };
 const lacksCurl = spawnSync("curl", ["--version"]).status !== 0 && !process.env.CI;
 
 describe("the plan of a curl command sends what curl sends", { skip: lacksCurl && "curl is not installed" }, () => {
@@ -28,7 +29,10 @@ describe("the plan of a curl command sends what curl sends", { skip: lacksCurl &
       const expected = await receivedFrom((url) =>
         promisify(execFile)("curl", ["-q", "--noproxy", "*", url + path, ...options]),
       );
-      assert.deepEqual(await receivedFrom((url) => convertAndSend(["curl", url + path, ...options])), expected);
+      assert.deepEqual(
+        await receivedFrom((url) => convertAndSend(["curl", url + path, ...options], SECRETS)),
+        expected,
+      );
     });
   }
 
@@ -45,7 +49,7 @@ describe("the plan of a curl command sends what curl sends", { skip: lacksCurl &
     const args = [`http://127.0.0.1:${server.address().port}/a?b=c`, "-H", "Accept: a/b", "-u", "ada:p:w", ...options];
     await promisify(execFile)("curl", ["-q", "--noproxy", "*", ...args]);
     const expected = latest.authorization;
-    await convertAndSend(["curl", ...args, ...added(latest)]);
+    await convertAndSend(["curl", ...args, ...added(latest)], SECRETS);
     return [latest.authorization, expected];
   }
 
@@ -68,7 +72,7 @@ it("takes the scope of --aws-sigv4 from the host, and refuses what a plan cannot
   const convert = (url, ...options) => runCli(["convert", "curl", url, "--aws-sigv4", ...options]);
   const { out, err } = await convert("https://sqs.eu-west-1.example.test/", "aws:amz", "-u", "a:b");
   assert.match(out, /region: eu-west-1\s+service: sqs/);
-  assert.match(err, /credentials in sign/);
+  assert.match(err, /the secret secret_key must hold/);
   for (const [options, message] of [
     [["aws:amz", "-u", "a:b"], /lacks the region or the service/],
     [["goog:goog:r:s", "-u", "a:b"], /only for the provider aws:amz/],

@@ -31,10 +31,11 @@ export async function receivedFrom(send) {
   }
 }
 
-export async function convertAndSend(args) {
+export async function convertAndSend(args, secrets = {}) {
+  for (const [name, value] of Object.entries(secrets)) write(name, value);
   const converted = await runCli(["convert", ...args]);
   assert.equal(converted.code, 0, converted.err);
-  const sent = await runCli(["debug", write("plan.yaml", converted.out)]);
+  const sent = await runCli(["debug", write("plan.yaml", converted.out), "--secrets-dir", folder]);
   assert.equal(sent.code, 0, sent.out + sent.err);
   return { plan: parse(converted.out), notes: converted.err };
 }

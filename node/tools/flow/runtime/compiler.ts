@@ -4,6 +4,7 @@ import { randomInt } from "node:crypto";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { fixedRounds, stepsIn } from "../../../plan/steps.ts";
+import { verbatim } from "../../../plan/syntax/escape.ts";
 import { readDuration } from "../../../plan/syntax/units.ts";
 import type {
   ChooseStep,
@@ -18,7 +19,6 @@ import type {
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { Controlled, Instruction, Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
-import { verbatim } from "./values/escape.ts";
 import { compileText } from "./values/expression.ts";
 import { compileTemplate, compileValue } from "./values/template.ts";
 import { boundedText, isTruthy, numberOf } from "./values/values.ts";

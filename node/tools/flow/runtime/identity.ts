@@ -6,8 +6,8 @@ import type { RunInputs } from "../../../engine/resources.ts";
 import { RequestError } from "../../../metrics/errors/outcome.ts";
 import { authoritiesOf, type Network, pemOf } from "../../../net/network.ts";
 import { contextOf, type Pems } from "../../../net/pem.ts";
+import { verbatim } from "../../../plan/syntax/escape.ts";
 import type { TlsSettings } from "../../../plan/types.ts";
-import { verbatim } from "./values/escape.ts";
 import { compileTemplate } from "./values/template.ts";
 import type { Scope, Variables } from "./values/variables.ts";
 

@@ -4,9 +4,9 @@ import { randomBytes } from "node:crypto";
 import type { RunInputs } from "../../../engine/resources.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import { decodeBytes } from "../../../plan/syntax/bytes.ts";
+import { verbatim } from "../../../plan/syntax/escape.ts";
 import type { Bytes, Part, Payload } from "../../../plan/types.ts";
 import type { Body } from "../../../protocols/contract/request-body.ts";
-import { verbatim } from "./values/escape.ts";
 import type { Compile, Template } from "./values/template.ts";
 import type { Variables } from "./values/variables.ts";
 

@@ -3,8 +3,8 @@
 import { isUtf8 } from "node:buffer";
 import { createRequire } from "node:module";
 import type { Unsendable } from "../../../engine/session/session.ts";
+import { escapeComponent, inBody } from "../../../plan/syntax/escape.ts";
 import type { RequestStep } from "../../../plan/types.ts";
-import { escapeComponent, inBody } from "./values/escape.ts";
 import { compileQuery } from "./values/query.ts";
 import type { Compile } from "./values/template.ts";
 import type { Scope, Variables } from "./values/variables.ts";

@@ -3,8 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { LIMITS } from "../../../../plan/defaults.ts";
 import { decodeBytes } from "../../../../plan/syntax/bytes.ts";
+import { escapeComponent } from "../../../../plan/syntax/escape.ts";
 import type { FunctionName } from "../../../../plan/syntax/functions.ts";
-import { escapeComponent } from "./escape.ts";
 import { lengthOf, numberOf, parseJson, randomElement, textOf } from "./values.ts";
 
 type Implementation = (...args: unknown[]) => unknown;

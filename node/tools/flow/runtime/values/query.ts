@@ -1,8 +1,8 @@
 // Compiles the parameters under `query`. If a parameter's value is a list, the parameter is repeated for each element.
 
+import { escapeComponent, inQuery } from "../../../../plan/syntax/escape.ts";
 import { valid } from "../../../../plan/syntax/read-result.ts";
 import { lastFilterOf, mapLiterals, parseTemplate, type TemplatePart } from "../../../../plan/syntax/template.ts";
-import { escapeComponent, inQuery } from "./escape.ts";
 import { type Compile, readerOf, type Template } from "./template.ts";
 import { textOf } from "./values.ts";
 import type { Scope } from "./variables.ts";

@@ -2,6 +2,7 @@
 
 import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { type EscapeContext, SLOT, verbatim } from "../../../../plan/syntax/escape.ts";
 import {
   type Placeholder,
   lastFilterOf,
@@ -9,7 +10,6 @@ import {
   parseTemplate,
   textOf as sourceOf,
 } from "../../../../plan/syntax/template.ts";
-import { type EscapeContext, SLOT, verbatim } from "./escape.ts";
 import { parseJson, textOf } from "./values.ts";
 import { NO_VARIABLES, type Reader, type Scope, type Variables } from "./variables.ts";
 

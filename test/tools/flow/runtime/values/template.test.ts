@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoadswarmError } from "../../../../../node/common/errors.ts";
+import { verbatim, type EscapeContext } from "../../../../../node/plan/syntax/escape.ts";
 import type { Plan } from "../../../../../node/plan/types.ts";
-import { verbatim, type EscapeContext } from "../../../../../node/tools/flow/runtime/values/escape.ts";
 import { compileTemplate } from "../../../../../node/tools/flow/runtime/values/template.ts";
 import { Scope, type Variables } from "../../../../../node/tools/flow/runtime/values/variables.ts";
 import { planOf, rate, scenario, step } from "../../../../engine/support.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { runAlone } from "../../../../../node/engine/threads/precompile/run-alone.ts";
-import { TargetGuard } from "../../../../../node/net/guard.ts";
-import { parsePlan } from "../../../../../node/plan/parse.ts";
+import { runAlone } from "../../../node/engine/threads/precompile/run-alone.ts";
+import { TargetGuard } from "../../../node/net/guard.ts";
+import { parsePlan } from "../../../node/plan/parse.ts";
 import {
   type Escape,
   escapeComponent,
@@ -14,10 +14,10 @@ import {
   escapePath,
   inBody,
   inUrl,
-} from "../../../../../node/tools/flow/runtime/values/escape.ts";
-import { failuresOf } from "../../../../engine/session/support.ts";
-import { startTarget } from "../../../../engine/support.ts";
-import { forSeeds } from "../../../../support/random.ts";
+} from "../../../node/plan/syntax/escape.ts";
+import { failuresOf } from "../../engine/session/support.ts";
+import { startTarget } from "../../engine/support.ts";
+import { forSeeds } from "../../support/random.ts";
 
 /** Each row holds a value and its escaped forms for a path, for a query or form, and for JSON. */
 const VALUES: readonly (readonly [string, string, string, string])[] = [

@@ -1,7 +1,7 @@
 // Chooses how to escape a variable's value from its position in the request. The choice is made once per run.
 
-import { parseTemplate } from "../../../../plan/syntax/template.ts";
-import type { BodyFormat } from "../../../../plan/types.ts";
+import type { BodyFormat } from "../types.ts";
+import { parseTemplate } from "./template.ts";
 
 export type Escape = (value: string) => string;
 
