@@ -52,6 +52,8 @@ const MAX_SEARCHED = 50;
 const WORD_SLOTS = 4 * 1024 * 1024;
 const KEY = /^(?:(?:user)?name|slug|key|code|sku|path|url|email)$/;
 const NUMBER = /(?<![a-z\d])\d+(?![a-z\d])/gi;
+/** A value of this length is taken not to be a part of a credential. */
+const MIN_LONG_CHARS = 4000;
 const MAX_SHOWN_CHARS = 40;
 const MAX_SHOWN_KEYS = 3;
 
@@ -151,8 +153,17 @@ export class Correlation {
 
   /** Returns a text of a request as a template. */
   templateOf(exchange: Exchange, text: string, values: readonly SentValue[], where: Part, place: Place): string {
-    const spans = this.#secrets.spansIn(text, place);
     const encodes = place.format === "url" || place.format === "form";
+    // Searching is slow, and needless in a long value that a capture replaces, such as the state of a form.
+    const long = new Map<SentValue, string | null>();
+    let searched = text;
+    for (const whole of values) {
+      if (whole.value.length < MIN_LONG_CHARS || isPassword(whole.name, whole.value)) continue;
+      long.set(whole, this.#expressionFor(exchange, text, whole, where, encodes));
+      if (long.get(whole) !== null)
+        searched = searched.slice(0, whole.from) + "*".repeat(whole.to - whole.from) + searched.slice(whole.to);
+    }
+    const spans = this.#secrets.spansIn(searched, place);
     const spansAt = (sent: Range): Span[] => spans.filter(({ from, to }) => from < sent.to && sent.from < to);
     const filled = values.flatMap((whole): Filled[] => {
       const hidden = spansAt(whole);
@@ -160,7 +171,8 @@ export class Correlation {
       if (isLogin) this.#logins.add(exchange);
       // A capture may stand for a whole credential, but must not leave a part of one in the plan.
       const mayCapture = !isLogin && hidden.every(({ from, to }) => whole.from <= from && to <= whole.to);
-      const expression = mayCapture ? this.#expressionFor(exchange, text, whole, where, encodes) : null;
+      const expression =
+        long.get(whole) ?? (mayCapture ? this.#expressionFor(exchange, text, whole, where, encodes) : null);
       if (expression !== null) return [{ ...whole, expression }];
       const parts = this.#inWords(exchange, text, whole, where, hidden);
       if (hidden.length > 0) this.#own.add(keyOf(whole));
@@ -248,14 +260,14 @@ export class Correlation {
   /** Notes whether a value may name an object of the recording. Without a `source`, it stays as it was recorded. */
   #judge(exchange: Exchange, sent: SentValue, where: Part, source?: Offer): void {
     const { name, value } = sent;
-    const isSecret = isCredentialName(name) || (source !== undefined && this.#secrets.occursIn(value));
-    if (isSecret || where === "cookies" || (where === "headers" && !/^x-.*id$/.test(name))) return;
+    if (isCredentialName(name) || where === "cookies" || (where === "headers" && !/^x-.*id$/.test(name))) return;
     const offers = this.#offers.get(value) ?? [];
-    const shown = `"${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}"`;
+    const shown = (): string =>
+      `"${name === "" ? "" : `${name}=`}${this.#secrets.masked(value).slice(0, MAX_SHOWN_CHARS)}"`;
     if (source === undefined) {
-      if (KEY.test(wordsOf(name).at(-1) ?? "") && value !== "") this.#keys.getOrInsert(exchange, []).push(shown);
+      if (KEY.test(wordsOf(name).at(-1) ?? "") && value !== "") this.#keys.getOrInsert(exchange, []).push(shown());
       if (exchange.isWrite ? this.#mayBeId(sent, offers) : offers.some(({ isFresh }) => isFresh))
-        exchange.doubts.add(`${shown} stays as recorded`);
+        exchange.doubts.add(`${shown()} stays as recorded`);
       return;
     }
     // An `id` and a `number` may be equal in the recording, and differ when the plan runs.
@@ -273,11 +285,11 @@ export class Correlation {
       const keys = this.#keys.get(source.exchange)?.slice(0, MAX_SHOWN_KEYS).join(" and ");
       if (exchange.isWrite && keys)
         exchange.doubts.add(
-          `${shown} comes from entry ${source.exchange.number}, which sends ${keys} every time, so the target may return the existing object`,
+          `${shown()} comes from entry ${source.exchange.number}, which sends ${keys} every time, so the target may return the existing object`,
         );
     } else if (exchange.isWrite && (name === "" || looksLikeId(sent) || looksLikeId(source.given)))
       exchange.doubts.add(
-        `${shown} is taken from the response of entry ${source.exchange.number}, which may not have created it`,
+        `${shown()} is taken from the response of entry ${source.exchange.number}, which may not have created it`,
       );
   }
 

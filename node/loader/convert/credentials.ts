@@ -32,7 +32,7 @@ export interface RequestTexts {
 }
 
 const PASSWORD = /^(?:pass(?:phrase|code)?|pwd?|\w*passw(?:or)?d)\d*$/;
-const IN_XML = /<(?:\w{1,40}:)?([\w.-]{1,100})(?:\s[^<>]{0,500})?(?<!\/)>(?:<!\[CDATA\[(.*?)\]\]>|([^<]+))<\//g;
+const IN_XML = /<(?:\w{1,40}:)?([\w.-]{1,100})(?:\s[^<>]{0,500})?(?<!\/)>(?:<!\[CDATA\[(.{1,1000}?)\]\]>|([^<]+))<\//g;
 /** This matches an argument in GraphQL or an attribute in XML. */
 const QUOTED = /\b(\w{1,100})(: ?|=)"((?:[^"\\]|\\.)+)"/g;
 const PARAMETER = /[?&#]([^?&#=\s]{1,100})=([^&#\s]*)/g;

@@ -43,6 +43,8 @@ const PREFIX_CHARS = 6;
 const CONTEXT_CHARS = 200;
 
 const PERCENT = String.raw`%[cd][\da-f]%[89ab][\da-f]|%e[\da-f](?:%[89ab][\da-f]){2}|%f[0-4](?:%[89ab][\da-f]){3}|%[\da-f]{2}`;
+/** This matches text in UTF-8 among bytes that were read as Latin-1. */
+const STRETCH = /(?:[\t\n\r -~]|[\xc2-\xf4][\x80-\xbf]{1,3}){7,}/g;
 const IN_JSON: Readonly<Record<string, string>> = { b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
 const IN_XML: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' };
 
@@ -137,8 +139,9 @@ export class EncodedSearch {
       for (const length of this.#prefixLengths)
         for (const [spelling, value] of this.#byPrefix.get(text.slice(from, from + length)) ?? []) {
           const to = from + spelling.length;
+          if (!text.startsWith(spelling, from)) continue;
           const before = from < CONTEXT_CHARS ? lead + text.slice(0, from) : text.slice(from - CONTEXT_CHARS, from);
-          if (!text.startsWith(spelling, from) || !this.#accept(value, before, text.slice(to, to + 1))) continue;
+          if (!this.#accept(value, before, text.slice(to, to + 1))) continue;
           const forms: Form[] = [{ text: value, expression: (nameOf) => nameOf(value) }];
           hits.push({ from, to, value, forms, core: { from, to } });
         }
@@ -149,40 +152,38 @@ export class EncodedSearch {
   /** A run may begin with other text, such as a path, so it is decoded from each of its first characters. */
   #hitsInRuns(text: string, depth: number): Hit[] {
     const hits: Hit[] = [];
+    const known = new Map<string, Form[]>();
+    const formsOf = (written: string) => known.getOrInsertComputed(written, () => this.#base64Forms(written, depth));
     for (const { encoding, run, width, group } of ALPHABETS)
       for (const { 0: written, index } of text.matchAll(run))
-        for (let skipped = 0; skipped < group; skipped++) {
-          const bytes = Buffer.from(written.slice(skipped), encoding);
-          const charset = isUtf8(bytes) ? "utf8" : "latin1";
-          const decoded = bytes.toString(charset);
-          const at = (offset: number): number =>
-            index + skipped + width * Buffer.byteLength(decoded.slice(0, offset), charset);
-          for (const { value, core: inner } of this.#hitsIn(decoded, "", depth, new Map())) {
-            if (inner.from === inner.to) continue;
-            const core = { from: Math.floor(at(inner.from) + 0.1), to: Math.ceil(at(inner.to) - 0.1) };
+        for (let at = index; at < index + group; at++)
+          for (const { value, from, to } of this.#coresIn(Buffer.from(written.slice(at - index), encoding), depth)) {
+            // The tenth keeps an error of floating point from adding a character.
+            const core = { from: Math.floor(at + width * from + 0.1), to: Math.ceil(at + width * to - 0.1) };
             if (encoding === "hex") hits.push({ ...widened(text, core, /[\da-f]/i), value, forms: [], core });
-            else hits.push(...this.#base64Hits(text, { value, core }, index + skipped, depth));
+            else hits.push(...base64Hits(text, { value, core }, at, formsOf));
           }
-        }
     return hits;
   }
 
-  /** Both alphabets have characters that also separate values, so each is tried for where the value begins and ends. */
-  #base64Hits(text: string, { value, core }: Pick<Hit, "value" | "core">, groupAt: number, depth: number): Hit[] {
-    const [standard, forUrls, ...others] = [/[a-z\d+/]/i, /[\w-]/, /[a-z\d+]/i, /[a-z\d]/i].map((alphabet) => {
-      const { from, to } = widened(text, core, alphabet);
-      return { from, to: to + /^={0,2}/.exec(text.slice(to, to + 2))![0].length };
-    });
-    const hits = [standard!, forUrls!, ...others].flatMap(({ from: start, to }) => {
-      // Letters that stand directly before the value are left out, up to the start of a group.
-      const from = start + ((groupAt - start) & 3);
-      const forms = this.#base64Forms(text.slice(from, to), depth);
-      return forms.length === 0 ? [] : [{ from, to, value, forms, core }];
-    });
-    if (hits.length > 0) return hits;
-    const isPath = text[standard!.from] === "/" || /[.:]/.test(text[standard!.from - 1] ?? "");
-    const isWider = forUrls!.to - forUrls!.from > standard!.to - standard!.from;
-    return [{ ...(isPath || isWider ? forUrls! : standard!), value, forms: [], core }];
+  /** Most runs decode to noise, so only its stretches of text are decoded further. The offsets count bytes. */
+  #coresIn(bytes: Buffer, depth: number): (Range & { value: string })[] {
+    const coresOf = (hits: readonly Hit[], offsetOf: (at: number) => number) =>
+      hits
+        .filter(({ core }) => core.from < core.to)
+        .map(({ value, core }) => ({ value, from: offsetOf(core.from), to: offsetOf(core.to) }));
+    const inText = (start: number, end: number) => {
+      const charset = isUtf8(bytes.subarray(start, end)) ? "utf8" : "latin1";
+      const decoded = bytes.toString(charset, start, end);
+      const hits = this.#hitsIn(decoded, "", depth, new Map());
+      return coresOf(hits, (at) => start + Buffer.byteLength(decoded.slice(0, at), charset));
+    };
+    if (isUtf8(bytes)) return inText(0, bytes.length);
+    const noise = bytes.toString("latin1");
+    const inStretches = [...noise.matchAll(STRETCH)].flatMap(({ 0: text, index }) =>
+      inText(index, index + text.length),
+    );
+    return [...coresOf(this.#plainHitsIn(noise, ""), (at) => at), ...inStretches];
   }
 
   #base64Forms(written: string, depth: number): Form[] {
@@ -220,6 +221,32 @@ export class EncodedSearch {
     };
     return [{ text: written, expression }];
   }
+}
+
+/** Both alphabets have characters that also separate values, so each is tried for where the value begins and ends. */
+function base64Hits(
+  text: string,
+  { value, core }: Pick<Hit, "value" | "core">,
+  groupAt: number,
+  formsOf: (written: string) => Form[],
+): Hit[] {
+  const [standard, forUrls, ...others] = [/[a-z\d+/]/i, /[\w-]/, /[a-z\d+]/i, /[a-z\d]/i].map((alphabet) => {
+    const { from, to } = widened(text, core, alphabet);
+    return { from, to: to + /^={0,2}/.exec(text.slice(to, to + 2))![0].length };
+  });
+  const hits = [standard!, forUrls!, ...others].flatMap(({ from: start, to }) => {
+    // Letters that stand directly before the value are left out, up to the start of a group.
+    const from = start + ((groupAt - start) & 3);
+    const forms = formsOf(text.slice(from, to));
+    return forms.length === 0 ? [] : [{ from, to, value, forms, core }];
+  });
+  if (hits.length > 0) return hits;
+  const start = text.slice(Math.max(0, standard!.from - 1), standard!.from + CONTEXT_CHARS);
+  // Base64 may begin with a slash too, but then its groups begin there.
+  const isPath =
+    /^[.:]|^.?\/[a-z][a-z\d]*\//.test(start) || (text[standard!.from] === "/" && (groupAt - standard!.from) % 4 !== 0);
+  const isWider = forUrls!.to - forUrls!.from > standard!.to - standard!.from;
+  return [{ ...(isPath || isWider ? forUrls! : standard!), value, forms: [], core }];
 }
 
 /** Returns the offset of the nearest quote that is not escaped, or an offset outside the text. */

@@ -14,7 +14,7 @@ import { stringsIn } from "../../plan/syntax/template.ts";
 import type { BodyFormat } from "../../plan/types.ts";
 import { firstNames } from "../../summary/format.ts";
 import { type Credential, isCredentialField } from "./credentials.ts";
-import { EncodedSearch, type Form, type Span } from "./encoded-search.ts";
+import { EncodedSearch, type Fits, type Form, type Span } from "./encoded-search.ts";
 import { Names, secretsNote } from "./names.ts";
 import { commented, literal } from "./plan-text.ts";
 
@@ -39,6 +39,8 @@ export interface Filled {
 const MAX_LISTED = 10;
 /** A note quotes this much of the text before an encoded value, so that the user can find the value. */
 const LEAD_CHARS = 20;
+/** The spans of this many headers are kept. More would only take memory. */
+const MAX_KNOWN = 200;
 const NAME_BEFORE = /([^"'&?;,=:<>{}\\\r\n]{1,100})["'\\]*\s*(?:[=:>]|\r?\n\r?\n)[\s"'\\[]*(?:<!\[CDATA\[)?$/;
 const TAG_BEFORE = /<([\w:.-]+)\s[^<>]*>$/;
 
@@ -53,6 +55,8 @@ export class Secrets {
   readonly #credentials = new Map<string, Credential>();
   readonly #users = new Set<string>();
   readonly #search = new EncodedSearch((value, before, after) => this.#counts(value, before, after));
+  /** Most headers are the same in every request, so their spans are kept. */
+  readonly #known = new Map<string, Span[]>();
   readonly #names = new Names();
   /** The secrets that the plan uses, by their values. */
   readonly #used = new Map<string, { name: string; content: string }>();
@@ -70,17 +74,20 @@ export class Secrets {
     if (isUnusual(value)) return true;
     if (/[a-z\d]/i.test(after)) return false;
     if (before === "" && after === ":") return !this.#credentials.get(value)!.isPassword;
-    if (/authorization\W+[\w-]+ +$/i.test(before)) return true;
+    if (/authorization\W+[\w-]+ +$/i.test(before.slice(-60))) return true;
     if (before.endsWith(":") && this.#users.values().some((user) => `/${before}`.endsWith(`/${user}:`))) return true;
     if (!/[=:>\n][\s"'\\[]*$|CDATA\[$/.test(before.slice(-20))) return false;
     return [NAME_BEFORE, TAG_BEFORE].some((pattern) => isCredentialField(pattern.exec(before)?.[1] ?? "", value));
   }
 
   spansIn(text: string, { format, name }: Omit<Place, "shown"> = { format: "text" }): Span[] {
-    return this.#search.spansIn(text, name === undefined ? "" : `${name}=`, (form, written, from) => {
+    const search = (): Span[] => this.#search.spansIn(text, name === undefined ? "" : `${name}=`, fits);
+    const fits: Fits = (form, written, from) => {
       const escape = format === "url" ? inUrl(text.slice(0, from)) : ESCAPES[format];
       return (form.text === written || escape?.(form.text) === written) && isShort(form);
-    });
+    };
+    if (this.#known.size > MAX_KNOWN) this.#known.clear();
+    return name === undefined ? search() : this.#known.getOrInsertComputed(`${format} ${name}=${text}`, search);
   }
 
   occursIn(text: string): boolean {
@@ -167,8 +174,10 @@ export class Secrets {
         )} is so short or plain that it may occur by chance, ` +
           "so it was replaced only where a name marks it as a credential; search the plan for it before you share the plan",
       );
-    const left = new Set(stringsIn(plan).filter((text) => this.spansIn(text).some(({ value }) => isUnusual(value))));
-    for (const text of [...left].slice(0, MAX_LISTED))
+    const left = [...new Set(stringsIn(plan))].filter((text) =>
+      this.spansIn(text).some(({ value }) => isUnusual(value)),
+    );
+    for (const text of left.slice(0, MAX_LISTED))
       notes.push(
         `a credential is still in "${this.masked(text).slice(0, 80)}", where a plan allows no secret; remove it before you share the plan`,
       );
