@@ -98,7 +98,7 @@ export function drawDistribution<T>(h: ElementMaker<T>, one: Distribution): T {
     ...counts.flatMap((count, i) => bar(firstSlot + i, count, `${bound(i)} to ${bound(i + 1)}`)),
     // Each label is higher than the one before it and ends at its own line, so that close marks stay readable.
     ...MARKS.flatMap(([name, statistic, colour], i) => {
-      const [at, y] = [x(slotOf(trend[statistic])), -4 - 12 * i];
+      const [at, y] = [x(slotOf(trend[statistic])), -9 - 12 * i];
       const text = h("text", { class: `mark ${colour}`, x: at, y, dx: -3 }, name);
       return [h("line", { class: `mark ${colour}`, x1: at, x2: at, y1: y - 9, y2: "100%" }), text];
     }),
@@ -129,7 +129,7 @@ const TICKS_MS = [
   [...decades(1, 2, 5), 10_000, ...minutes(0.5, 1, 2, 5, 10, 30, 60, 120, 300, 600)],
   [...decades(1, 3), 10_000, ...minutes(0.5, 2, 5, 20, 60, 180, 600)],
   [...decades(1), 10_000, ...minutes(1, 10, 60, 600)],
-  [0.001, 0.1, 10, 1000, ...minutes(1, 60)],
+  [0.01, 1, 100, 10_000, ...minutes(10, 600)],
 ];
 
 /** Returns round times between two bounds. Over a short range the axis is almost linear, and gets even steps. */
