@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { parse } from "csv-parse/sync";
 import { withoutFormula } from "../../node/common/csv-formula.ts";
 import { findJava } from "../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { SOURCES } from "../../node/tools/jmeter/runtime/java.ts";
-import { temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { LOCUST_1, LOCUST_2 } from "../support/python.ts";
 import { forSeeds } from "../support/random.ts";
@@ -31,13 +31,16 @@ stats.csv.writer(sys.stdout).writerow(json.load(sys.stdin))`;
 for (const [version, { python, skip }] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
   it(`the CSV writer of Locust ${version} follows the rule`, { skip }, () => {
     const cwd = new URL("../../node/tools/locust/runtime/python", import.meta.url);
-    const row = execFileSync(python, ["-B", "-X", "utf8", "-c", PYTHON], { cwd, input: JSON.stringify(CELLS) });
+    const row = execFileSync(python, ["-B", "-W", "ignore", "-X", "utf8", "-c", PYTHON], {
+      cwd,
+      input: JSON.stringify(CELLS),
+    });
     assert.deepEqual(parse(row), EXPECTED);
   });
 
-it("a row of JMeter's results follows the rule", { skip: JMETER.skip }, (t) => {
-  const file = join(temporaryFolder(), "CsvFormula.java");
-  t.after(() => rmSync(join(file, ".."), { recursive: true }));
+it("a row of JMeter's results follows the rule", { skip: JMETER.skip }, () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-csv-"));
+  const file = join(folder.path, "CsvFormula.java");
   const main = `public static void main(String[] none) throws IOException {
     new CsvFormula(new PrintWriter(new OutputStreamWriter(System.out, "UTF-8"), true), ",").println(new String(System.in.readAllBytes(), "UTF-8"));
   }}`;
