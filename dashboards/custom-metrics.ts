@@ -2,7 +2,7 @@
 
 import type { Row } from "./frame.ts";
 import { latest, line, number } from "./panels.ts";
-import { F, percentiles, perSecond, total } from "./run-queries.ts";
+import { F, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
 import { choice, queryVariable } from "./variables.ts";
 
 /** Returns a variable that lists the run's metrics of one type, under the names that the script gave them. */
@@ -35,24 +35,24 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Counter $counter: count",
         description: "Sum over all agents. After a negative amount, an agent's part stays at its highest value.",
-        unit: "short",
+        unit: "locale",
         width: 6,
       },
       total(COUNTER),
     ),
     number(
       {
-        title: "Gauge $gauge: value",
-        description: "The highest of the agents' latest values. There is none later than a minute after the run.",
-        unit: "short",
+        title: "Gauge $gauge (latest)",
+        description: "The highest of the agents' last values in the time range.",
+        unit: "locale",
         width: 6,
       },
-      `max(${GAUGE})`,
+      lastInRange(`max(${GAUGE})`),
     ),
     number(
       {
         title: "Rate $rate: overall",
-        description: "Fraction of the values added in the run that were true or not zero.",
+        description: "Fraction of the added values that were true or not zero.",
         unit: "percentunit",
         decimals: 2,
         width: 6,
@@ -62,8 +62,8 @@ export const CUSTOM_METRICS: Row = {
     number(
       {
         title: "Trend $trend: p95",
-        description: "Covers the selected time range, in the unit in which the script recorded the values.",
-        unit: "short",
+        description: "The unit is that in which the script recorded the values.",
+        unit: "locale",
         width: 6,
       },
       `histogram_quantile(0.95, sum(rate(${TREND}{${F}}[$__range])))`,
@@ -72,7 +72,7 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Counter $counter per second",
         description: "Choose the counter at the top of the dashboard.",
-        unit: "short",
+        unit: "locale",
       },
       { expr: perSecond(COUNTER, "", "scenario"), legend: "{{scenario}}" },
     ),
@@ -80,7 +80,7 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Gauge $gauge",
         description: "Each agent reports the latest value that it has set, so the lines show their range.",
-        unit: "short",
+        unit: "locale",
         isSigned: true,
       },
       ...["min", "avg", "max"].map((name) => ({ expr: `${name}(${GAUGE})`, legend: name })),
@@ -98,7 +98,7 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Trend $trend",
         description: "Percentiles over all agents, in the unit in which the script recorded the values.",
-        unit: "short",
+        unit: "locale",
         isSigned: true,
       },
       ...percentiles(TREND),

@@ -8,8 +8,7 @@ import { latencyVariable, runVariable, textVariable, totalsVariable } from "./va
 /** The p99 and the iteration rate are each computed over one `$step` of the dashboard. */
 const p99 = `histogram_quantile(0.99, sum(rate(${DURATION}{${F}}[$step])))`;
 const rate = `sum(rate(\${totals}_iterations_total{${F}}[$step]))`;
-/** The planned rate and the shares are added up over the same pushes, so a crashed agent's part is not counted twice. */
-const MEAN_PLANNED = `sum(sum_over_time(\${totals}_target_rate{${F}}[$step])) / sum(sum_over_time(loadswarm_swarm_share_ratio[$step]) and on(instance) count_over_time(loadswarm_run_info{${F}}[$step]))`;
+const PLANNED = plannedRate(F, "[$step]");
 /** Builds a query that has a value only if the run was active at the given offset. */
 const wasRunning = (offset: string) =>
   `sum(last_over_time(\${totals}_target_rate{${F}}[${STALE_AFTER}] offset ${offset}))`;
@@ -58,7 +57,7 @@ const TARGET: Row = {
         title: "Iterations in flight",
         description:
           "Iterations that have started and not ended. A rising line means that the target is falling behind.",
-        unit: "short",
+        unit: "locale",
       },
       { expr: `sum(${latest(`loadswarm_iterations_in_flight{${F}}`)})`, legend: "in flight" },
     ),
@@ -72,18 +71,18 @@ const OFFERED: Row = {
     line(
       {
         title: "Iterations per second",
-        description: "Mean rate over the window, compared with the planned rate.",
-        unit: "reqps",
+        description: "Mean rate in each step, compared with the planned rate.",
+        unit: "suffix:/s",
       },
-      { expr: over("avg_over_time", rate), legend: "started" },
-      { expr: plannedRate(F), legend: "planned" },
+      { expr: rate, legend: "started" },
+      { expr: PLANNED, legend: "planned" },
     ),
     number(
       {
         title: "Steps below the planned rate",
         description:
           "Complete steps in the selected time range in which less than 98 % of the planned iterations started.",
-        unit: "short",
+        unit: "locale",
         width: 6,
         height: 8,
         limits: [
@@ -91,19 +90,19 @@ const OFFERED: Row = {
           [10, "red"],
         ],
       },
-      `sum_over_time((${whole(`${MEAN_PLANNED} > bool 1.02 * ${rate}`)})[$__range:$step])`,
+      `sum_over_time((${whole(`${PLANNED} > bool 1.02 * ${rate}`)})[$__range:$step])`,
     ),
     number(
       {
         title: "Samples lost",
         description:
-          "Samples that the receiver rejected or that expired in the queue. They leave gaps on these dashboards.",
-        unit: "short",
+          "An estimate of the samples that the receiver rejected or that expired in the queue. They leave gaps on these dashboards.",
+        unit: "locale",
         width: 6,
         height: 8,
         limits: [[1, "red"]],
       },
-      `sum(max_over_time(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[$__range]))`,
+      `ceil(sum(increase(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[$__range])))`,
     ),
   ],
 };
@@ -131,12 +130,12 @@ const SWARM: Row = {
         title: "Share changes",
         description:
           "Share changes per step at the agent that had the most. Shares change when agents join, leave or are overloaded.",
-        unit: "short",
+        unit: "locale",
       },
       { expr: `max(increase(loadswarm_swarm_resplits_total[$step]))`, legend: "changes" },
     ),
     line(
-      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "short" },
+      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "locale" },
       { expr: `count(${latest("loadswarm_agent_info")})`, legend: "agents" },
     ),
   ],
@@ -145,7 +144,6 @@ const SWARM: Row = {
 export const endurance = () =>
   dashboardOf({
     uid: "loadswarm-endurance",
-    title: "Loadswarm / Endurance",
     description: "A run of hours or days. Each value covers one step, and trends cover the preceding window.",
     from: "now-12h",
     refresh: "5m",

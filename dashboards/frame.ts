@@ -6,14 +6,15 @@ import {
   type Dashboard,
   DashboardBuilder,
   DashboardCursorSync,
-  DatasourceVariableBuilder,
+  DashboardLinkBuilder,
+  DashboardLinkType,
   type Panel,
   RowBuilder,
   VariableHide,
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { DataqueryBuilder } from "@grafana/grafana-foundation-sdk/prometheus";
 import { DATASOURCE, PUSH_INTERVAL, W } from "./panels.ts";
-import { intervalVariables, type Variable } from "./variables.ts";
+import { datasourceVariable, intervalVariables, type Variable } from "./variables.ts";
 
 export interface Row {
   readonly title: string;
@@ -27,10 +28,17 @@ export interface Row {
   readonly panels: readonly Builder<Panel>[];
 }
 
+/** These are the dashboards' titles by their uids. A uid never changes, so that links survive an update. */
+const TITLES = {
+  "loadswarm-run": "Run overview",
+  "loadswarm-swarm": "Swarm health",
+  "loadswarm-compare": "Run comparison",
+  "loadswarm-protocols": "Protocols",
+  "loadswarm-endurance": "Endurance",
+};
+
 export interface Description {
-  /** The uid never changes, so that links to the dashboard survive an update. */
-  readonly uid: string;
-  readonly title: string;
+  readonly uid: keyof typeof TITLES;
   readonly description: string;
   readonly from: string;
   /** Grafana cancels the running queries at each refresh, so this must be well above the time that they take. */
@@ -50,26 +58,26 @@ const SEEN_BY_ANY = (event: string): string => `max by(event) (${event}) > 0`;
  */
 const SEEN_BY_HALF = (event: string): string => `quantile by(event) (0.5, ${event}) >= 1`;
 
-/** These annotations mark swarm events on every graph. */
+/** These annotations mark swarm events on every graph. Of two marks at one time, the later in this list is on top. */
 const ANNOTATIONS: readonly (readonly [
   name: string,
   colour: string,
   events: string,
   heard: (event: string) => string,
 ])[] = [
+  ["Shares changed", "semi-dark-blue", "resplit", SEEN_BY_ANY],
   ["Published", "blue", "run_scheduled", SEEN_BY_HALF],
   ["Started and ended", "purple", "run_running|run_finished", SEEN_BY_HALF],
   ["Stopped", "red", "run_stopped|run_aborted", SEEN_BY_HALF],
   ["Joined", "green", "joined", SEEN_BY_ANY],
   ["Left", "yellow", "left", SEEN_BY_ANY],
   ["Crashed", "dark-red", "lost", SEEN_BY_ANY],
-  ["Shares changed", "semi-dark-blue", "resplit", SEEN_BY_ANY],
 ];
 
 /** Builds a dashboard. It is read-only because edits made in Grafana would be lost when the JSON is regenerated. */
 export function dashboardOf(description: Description): Dashboard {
-  const { uid, title, from, refresh, minStep = PUSH_INTERVAL, variables, rows } = description;
-  const builder = new DashboardBuilder(title)
+  const { uid, from, refresh, minStep = PUSH_INTERVAL, variables, rows } = description;
+  const builder = new DashboardBuilder(`Loadswarm / ${TITLES[uid]}`)
     .uid(uid)
     .description(description.description)
     .tags(["loadswarm"])
@@ -78,7 +86,8 @@ export function dashboardOf(description: Description): Dashboard {
     .time({ from, to: "now" })
     .timezone("browser")
     .refresh(refresh)
-    .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"));
+    .links(linksFrom(uid))
+    .withVariable(datasourceVariable());
   for (const variable of [...intervalVariables(), ...variables]) builder.withVariable(variable);
   for (const [name, colour, events, aggregate] of ANNOTATIONS) {
     const expr = aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}${W})`);
@@ -88,6 +97,8 @@ export function dashboardOf(description: Description): Dashboard {
         .name(name)
         .datasource(DATASOURCE)
         .enable(true)
+        // The switches take a line above the panels, which the run overview needs for its answers.
+        .hide(uid === "loadswarm-run")
         .iconColor(colour)
         .target(target)
         .expr(expr)
@@ -109,11 +120,27 @@ export function dashboardOf(description: Description): Dashboard {
     if (!isCollapsed) for (const panel of finished) builder.withPanel(panel);
   }
   const dashboard = builder.build();
-  // A link must not fix a hidden variable, whose value depends on the data.
-  for (const variable of dashboard.templating.list ?? [])
-    if (variable.hide === VariableHide.HideVariable) variable.skipUrlSync = true;
+  for (const variable of dashboard.templating.list ?? []) {
+    // A link must not fix a hidden variable, whose value depends on the data. The run is the user's choice.
+    if (variable.hide === VariableHide.HideVariable && variable.name !== "run_id") variable.skipUrlSync = true;
+    // The builder gives these keys of interval variables to all, but Grafana's schema does not.
+    for (const key of ["auto", "auto_min", "auto_count"] as const) delete variable[key];
+  }
   return dashboard;
 }
+
+/** Grafana adds the time range and the variables to each link, and encodes their values. */
+const linksFrom = (uid: string): DashboardLinkBuilder[] =>
+  Object.entries(TITLES)
+    .filter(([other]) => other !== uid)
+    .map(([other, title]) =>
+      new DashboardLinkBuilder(title)
+        .type(DashboardLinkType.Link)
+        .icon("dashboard")
+        .url(`/d/${other}`)
+        .keepTime(true)
+        .includeVars(true),
+    );
 
 /** Grafana takes `$__rate_interval` from the interval of each query, and ignores that of the panel for it. */
 function withSteps(panel: Panel, interval: string, histogramPoints: number | undefined): Panel {

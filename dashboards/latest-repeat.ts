@@ -1,14 +1,19 @@
 // Keeps figures over the whole time range from adding up the repeats of a run, which `agent --publish` gives one id.
 
 /** Matches a function of a run's series over the whole range, and captures the matcher of the run. */
-const OVER_RANGE =
-  /\b(?:max_over_time|rate|increase)\([\w${}]+?\{(run_id=~?"[^"]*")[^()]*\}\[\$__range\](?: @ end\(\))?\)/g;
+const OVER_RANGE = /\b(?:rate|increase)\([\w${}]+?\{(run_id=~?"[^"]*")[^()]*\}\[\$__range\](?: @ end\(\))?\)/g;
 
-/** Leaves out the agents of earlier repeats. Those of a release that pushes no time of publication stay. */
-export function ofLatestRepeat(expr: string): string {
-  return expr.replace(OVER_RANGE, (series: string, run: string) => {
-    const range = series.slice(series.indexOf("[$__range]"), -1);
-    const published = `last_over_time(loadswarm_run_publish_time_seconds{${run}}${range})`;
-    return `(${series} unless on(run_id, instance) (${published} < on(run_id) group_left max by(run_id) (${published})))`;
-  });
+/**
+ * Leaves out the agents that had an earlier repeat in `window` than the latest one in `range`. Those of a release that
+ * pushes no time of publication stay. A hidden variable spares Prometheus this work if the run was not repeated.
+ */
+export function ofLatestRepeat(series: string, run: string, range = "[$__range]", window = range): string {
+  const published = (over: string): string => `last_over_time(\${repeats}_run_publish_time_seconds{${run}}${over})`;
+  return `(${series} unless on(run_id, instance) (${published(window)} < on(run_id) group_left max by(run_id) (${published(range)})))`;
 }
+
+/** Restricts every rate over the whole time range to the latest repeat. */
+export const withRatesOfLatestRepeat = (expr: string): string =>
+  expr.replace(OVER_RANGE, (series: string, run: string) =>
+    ofLatestRepeat(series, run, series.slice(series.indexOf("[$__range]"), -1)),
+  );

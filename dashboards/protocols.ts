@@ -3,7 +3,7 @@
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, rows } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
-import { runVariable } from "./variables.ts";
+import { countVariables, runVariable, totalsVariable } from "./variables.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
 const DURATION = "loadswarm_operation_duration_seconds";
@@ -50,11 +50,11 @@ const ALL: Row = {
       { expr: `histogram_quantile(0.95, ${perSecond(DURATION, "", BY_METHOD)})`, legend: "{{protocol}} {{method}}" },
     ),
     rows(
-      { title: "Operations", description: "Totals of the run by protocol and method.", width: 12 },
-      { name: "operations", unit: "short", expr: total(OPERATIONS, "", BY_METHOD) },
+      { title: "Operations", description: "Operations that ended, by protocol and method.", width: 12 },
+      { name: "operations", unit: "locale", expr: total(OPERATIONS, "", BY_METHOD) },
       {
         name: "failed",
-        unit: "short",
+        unit: "locale",
         expr: `${total(OPERATIONS, FAILED, BY_METHOD)} or 0 * ${total(OPERATIONS, "", BY_METHOD)}`,
       },
     ),
@@ -92,20 +92,20 @@ const BROKERS: Row = {
     ),
     line(
       {
-        title: "Missing and duplicated messages",
+        title: "Missing and duplicated messages (since start)",
         description:
-          "Counts since the start of the run. Unobserved messages are in flight, or were published while a subscriber was not listening. A loss at the end of a stream shows when the run has ended.",
-        unit: "short",
+          "Unobserved messages are in flight, or were published while a subscriber was not listening. A loss at the end of a stream shows when the run has ended.",
+        unit: "locale",
       },
       ...UNDELIVERED.map((result) => ({ expr: `sum(${delivery(result)})`, legend: result })),
     ),
     rows(
       {
-        title: "Delivery by subscription",
+        title: "Delivery by subscription (since start)",
         description: "The latest counts of each subscribe step. After the run they equal those of the summary.",
         width: 12,
       },
-      ...["received", ...UNDELIVERED].map((name) => ({ name, unit: "short", expr: lastInRange(delivery(name)) })),
+      ...["received", ...UNDELIVERED].map((name) => ({ name, unit: "locale", expr: lastInRange(delivery(name)) })),
     ),
   ],
 };
@@ -209,7 +209,7 @@ const TOKENS: Row = {
       {
         title: "Tokens per second",
         description: "The server's own counts, added when a stream ends (llm_input_tokens and llm_output_tokens).",
-        unit: "short",
+        unit: "locale",
         width: 8,
       },
       { expr: counter("llm_input_tokens"), legend: "input" },
@@ -239,11 +239,10 @@ const TOKENS: Row = {
 export const protocols = () =>
   dashboardOf({
     uid: "loadswarm-protocols",
-    title: "Loadswarm / Protocols",
     description: "One run: messages, streams and calls. The row of a protocol that the run does not use stays empty.",
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    variables: [runVariable("run_id", "Run")],
+    variables: [runVariable("run_id", "Run"), totalsVariable(F), ...countVariables(F)],
     rows: [ALL, BROKERS, WEBSOCKET, SSE, GRPC_CALLS, TOKENS],
   });

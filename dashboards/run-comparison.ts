@@ -2,16 +2,16 @@
 
 import { dashboardOf } from "./frame.ts";
 import { line, rows, W } from "./panels.ts";
+import { requestColumns } from "./request-columns.ts";
+import { DURATION, FAILED, REQUESTS } from "./run-queries.ts";
 import {
-  DURATION,
-  FAILED,
-  mergedCount,
-  mergedQuantile,
-  NAMED_DURATION,
-  NAMED_REQUESTS,
-  REQUESTS,
-} from "./run-queries.ts";
-import { latencyVariable, namedVariable, runVariable, textVariable, totalsVariable } from "./variables.ts";
+  countVariables,
+  latencyVariable,
+  namedVariable,
+  runVariable,
+  textVariable,
+  totalsVariable,
+} from "./variables.ts";
 
 const NOW = `run_id="$run_id"`;
 const THEN = `run_id="$base"`;
@@ -34,13 +34,10 @@ const rate =
   (name: string, more = "") =>
   (selector: string, offset: string) =>
     `sum(rate(${name}{${selector}${more}}${W} ${offset}))`;
-const byRequest = (more: string) =>
-  `(sum by(run_id, request) (max_over_time(${NAMED_REQUESTS}{${BOTH}${more}}[$__range])) or ${mergedCount(BOTH + more, "run_id, request")})`;
 
 export const runComparison = () =>
   dashboardOf({
     uid: "loadswarm-compare",
-    title: "Loadswarm / Run comparison",
     description:
       "Overlays two runs. Select a time range that covers both, and set the shift to the seconds between their starts.",
     from: "now-6h",
@@ -51,6 +48,7 @@ export const runComparison = () =>
       totalsVariable(BOTH),
       namedVariable(BOTH),
       latencyVariable(BOTH),
+      ...countVariables(BOTH),
       textVariable("shift", "Shift (seconds)", "0"),
     ],
     rows: [
@@ -72,6 +70,7 @@ export const runComparison = () =>
             {
               title: "Failed requests per second",
               description: "No line is drawn for a run without failures.",
+              noValue: "No request failed",
               unit: "reqps",
             },
             ...pair(rate(REQUESTS, FAILED)),
@@ -86,20 +85,11 @@ export const runComparison = () =>
             {
               title: "Both runs",
               description:
-                "One row for each run and request, over the selected time range. In swarms of more than ten agents, a row covers the whole run.",
+                "One row for each run and request, over the selected time range. Above ten agents, the percentiles are those since the start of the run, as their titles say.",
               height: 12,
+              sortBy: "request",
             },
-            { name: "requests", unit: "short", expr: byRequest("") },
-            {
-              name: "failed",
-              unit: "percentunit",
-              expr: `(${byRequest(FAILED)} or 0 * ${byRequest("")}) / ${byRequest("")}`,
-            },
-            ...[0.5, 0.95, 0.99].map((q) => ({
-              name: `p${q * 100}`,
-              unit: "s",
-              expr: `histogram_quantile(${q}, sum by(run_id, request) (increase(${NAMED_DURATION}{${BOTH}}[$__range]))) or ${mergedQuantile(BOTH, "run_id, request", q)}`,
-            })),
+            ...requestColumns(BOTH, "request, run_id", "request, run_id"),
           ),
         ],
       },

@@ -1,77 +1,26 @@
-// Defines the rows of the run overview that show whether a run passes and what fails in it.
+// Defines the closed rows of the run overview that show what fails in a run.
 
 import type { Row } from "./frame.ts";
-import { latest, line, number, PUSH_INTERVAL, rows, stacked, topTen, WHOLE_RANGE } from "./panels.ts";
-import { F, FAILED, lastInRange, NAMED_REQUESTS, perSecond, total } from "./run-queries.ts";
-
-export const VERDICT: Row = {
-  title: "Verdict",
-  id: 100,
-  panels: [
-    number(
-      {
-        title: "Failed thresholds",
-        description: "Thresholds that fail the run, as last evaluated. There is no value if the plan has none.",
-        unit: "short",
-        width: 6,
-        limits: [[1, "red"]],
-      },
-      `sum(1 - ${lastInRange(`min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`)})`,
-    ),
-    number(
-      {
-        title: "Warnings",
-        description: "Crossed thresholds with the level warn, as last evaluated. They do not fail the run.",
-        unit: "short",
-        width: 6,
-        limits: [[1, "orange"]],
-      },
-      `sum(${lastInRange(`max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`)})`,
-    ),
-    number(
-      {
-        title: "Failed iterations",
-        description: "Iterations that ended early, because of an exception, a failed step or a lack of data.",
-        unit: "short",
-        width: 6,
-        limits: [[1, "orange"]],
-      },
-      `${total("loadswarm_iterations_failed_total")} or vector(0)`,
-    ),
-    number(
-      {
-        title: "Failed checks",
-        description: "Checks that failed so far. The table Checks names them.",
-        unit: "short",
-        width: 6,
-        limits: [[1, "orange"]],
-      },
-      `${total("loadswarm_checks_total", `,result="fail"`)} or vector(0)`,
-    ),
-  ],
-};
+import { latest, line, number, rows, stacked, topRates, topTen, WHOLE_RANGE } from "./panels.ts";
+import { F, FAILED, lastInRange, mergedRate, NAMED_REQUESTS, perSecond, total } from "./run-queries.ts";
 
 const NAMED_FAILED = `${FAILED},request!=""`;
-const MERGED_FAILED = `loadswarm_swarm_requests_total{${F}${FAILED}}`;
-/**
- * In a large swarm, one agent reports the counts by step for all. The maximum is taken before the rate, because a new
- * reporter's series begins with the whole count, which would look like a burst.
- */
-const FAILED_FOR_ALL = `rate((max by(request) (${MERGED_FAILED}))[$__rate_interval:${PUSH_INTERVAL}]) > 0`;
-const MOST_FAILED = `sum by(request) (max_over_time(${NAMED_REQUESTS}{${F}${NAMED_FAILED}}${WHOLE_RANGE})) or max by(request) (max_over_time(${MERGED_FAILED}${WHOLE_RANGE}))`;
+const MOST_FAILED = `sum by(request) (rate(${NAMED_REQUESTS}{${F}${NAMED_FAILED}}${WHOLE_RANGE})) or ${mergedRate(FAILED, "$__range", " @ end()")}`;
 
 export const FAILURES: Row = {
-  title: "Failures",
+  title: "Failures by step and cause",
   id: 200,
+  isCollapsed: true,
   panels: [
     line(
       {
         title: "Failed requests by step",
-        description: "The ten steps with the most failures. The graph is empty while no request fails.",
+        description: "The ten steps with the most failures.",
+        noValue: "No request failed",
         unit: "reqps",
       },
       {
-        expr: topTen(`${perSecond(NAMED_REQUESTS, NAMED_FAILED, "request")} or ${FAILED_FOR_ALL}`, MOST_FAILED),
+        expr: topTen(`${perSecond(NAMED_REQUESTS, NAMED_FAILED, "request")} or ${mergedRate(FAILED)} > 0`, MOST_FAILED),
         legend: "{{request}}",
       },
     ),
@@ -80,6 +29,7 @@ export const FAILURES: Row = {
         title: "Failed iterations by cause",
         description:
           "exception: the script threw. iteration_failed: a check or capture ended the iteration. data_exhausted: a unique table ran out of rows.",
+        noValue: "No iteration failed",
         unit: "ops",
       },
       { expr: perSecond("loadswarm_iterations_failed_total", "", "kind"), legend: "{{kind}}" },
@@ -88,18 +38,80 @@ export const FAILURES: Row = {
       {
         title: "Failures by step and status",
         description:
-          "Failed requests in the run. none means no response, or a status that is not HTTP's. In lean detail the steps are counted together.",
+          "none means no response, or a status that is not HTTP's. In lean detail the steps are counted together.",
         width: 12,
+        sortBy: "failed",
       },
-      { name: "failed", unit: "short", expr: total("loadswarm_requests_total", FAILED, "request, status_class") },
+      {
+        name: "failed",
+        unit: "locale",
+        expr: `${total("loadswarm_requests_total", FAILED, "request, status_class")} > 0`,
+      },
     ),
     rows(
       {
         title: "Errors by step and kind",
         description: "Why requests got no complete response. In lean detail the steps are counted together.",
         width: 12,
+        sortBy: "errors",
       },
-      { name: "errors", unit: "short", expr: total("loadswarm_errors_total", "", "request, kind") },
+      { name: "errors", unit: "locale", expr: `${total("loadswarm_errors_total", "", "request, kind")} > 0` },
+    ),
+    stacked(
+      {
+        id: 13,
+        title: "Errors",
+        description:
+          "The ten most frequent reasons for a missing or incomplete response. generator means that an agent ran out of ports, file descriptors or memory.",
+        noValue: "No errors",
+        unit: "reqps",
+        width: 24,
+      },
+      { expr: topRates((window) => `sum by(kind) (rate(\${totals}_errors_total{${F}}${window}))`), legend: "{{kind}}" },
+    ),
+  ],
+};
+
+const checks = (result: string): string => total("loadswarm_checks_total", `,result="${result}"`, "scenario, check");
+
+export const CHECKS_AND_THRESHOLDS: Row = {
+  title: "Checks and thresholds",
+  id: 700,
+  isCollapsed: true,
+  panels: [
+    rows(
+      { id: 29, title: "Checks", description: "How often each check of the plan passed and failed.", sortBy: "failed" },
+      { name: "passed", unit: "locale", expr: `${checks("pass")} or 0 * ${checks("fail")}` },
+      { name: "failed", unit: "locale", expr: `${checks("fail")} or 0 * ${checks("pass")}`, limits: [[1, "orange"]] },
+    ),
+    line(
+      {
+        id: 26,
+        title: "Each threshold (since start)",
+        description: "1 while a threshold of the plan passes, and 0 while it is crossed, even if it only warns.",
+        noValue: "The plan has no thresholds",
+        unit: "locale",
+        max: 1,
+        width: 18,
+      },
+      { expr: `min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`, legend: "{{threshold}}" },
+      {
+        expr: `1 - max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`,
+        legend: "{{threshold}} (warn)",
+      },
+    ),
+    number(
+      {
+        id: 102,
+        title: "Warnings (since start)",
+        description: "Crossed thresholds with the level warn, as last evaluated. They do not fail the run.",
+        noValue: "None",
+        unit: "locale",
+        width: 6,
+        height: 8,
+        limits: [[1, "orange"]],
+      },
+      `sum(${lastInRange(`max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`)})`,
     ),
   ],
 };

@@ -1,10 +1,11 @@
 // Defines the swarm health dashboard, which shows whether the agents agree on membership, whether each sends its share,
 // and whether the generator is the bottleneck.
 
+import { VariableHide } from "@grafana/grafana-foundation-sdk/dashboard";
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, number, rows, stacked, topGauges, topRates, topTen, W } from "./panels.ts";
 import { REQUESTS } from "./run-queries.ts";
-import { totalsVariable } from "./variables.ts";
+import { runVariable, totalsVariable } from "./variables.ts";
 
 const rateBy = (label: string, window = W) => `sum by(${label}) (rate(${REQUESTS}${window}))`;
 const DEVIATION = `abs(1 - sum by(instance) (rate(\${totals}_iterations_total${W})) / (sum by(instance) (avg_over_time(\${totals}_target_rate${W})) > 0))`;
@@ -14,22 +15,22 @@ const MEMBERSHIP: Row = {
   id: 1,
   panels: [
     number(
-      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "short" },
+      { title: "Agents (latest)", description: "Agents that pushed metrics within three intervals.", unit: "locale" },
       `count(${latest("loadswarm_agent_info")})`,
     ),
     number(
       {
-        title: "Views",
+        title: "Views (latest)",
         description:
           "1 means that all agents agree on the members. A higher value for more than a few seconds indicates a network partition.",
-        unit: "short",
+        unit: "locale",
         limits: [[2, "red"]],
       },
       `count(count_values("view", ${latest("loadswarm_swarm_view_id")}))`,
     ),
     number(
       {
-        title: "Sum of shares",
+        title: "Sum of shares (latest)",
         description:
           "At 100 % the swarm sends the planned rate. Less means that shares are moving, or that some agents have paused because they cannot reach a majority.",
         unit: "percentunit",
@@ -39,7 +40,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Unmet rate",
+        title: "Unmet rate (latest)",
         description:
           "Iterations per second that agents could not start in time. If this stays above 0, the swarm needs more agents.",
         unit: "reqps",
@@ -49,7 +50,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Clock offset",
+        title: "Clock offset (latest)",
         description: "The largest difference between an agent's clock and swarm time.",
         unit: "s",
       },
@@ -57,7 +58,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Push lag",
+        title: "Push lag (latest)",
         description: "How far the agent that lags most is behind, beyond the two intervals that pushes take anyway.",
         unit: "s",
         limits: [[5, "red"]],
@@ -68,7 +69,7 @@ const MEMBERSHIP: Row = {
       {
         title: "Members as agents see them",
         description: "The two lines coincide while the agents agree.",
-        unit: "short",
+        unit: "locale",
       },
       { expr: `min(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "fewest" },
       { expr: `max(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "most" },
@@ -77,74 +78,10 @@ const MEMBERSHIP: Row = {
       {
         title: "Swarm events",
         description:
-          "Events in the last four pushes, or in one step of a long range, as counted by the agent that saw the most.",
-        unit: "short",
+          "Events in the last four pushes, or in one step of a long range, as counted by the agent that saw the most. resplit means that shares changed.",
+        unit: "locale",
       },
       { expr: `max by(event) (increase(loadswarm_swarm_events_total${W}))`, legend: "{{event}}" },
-      { expr: `max(increase(loadswarm_swarm_resplits_total${W}))`, legend: "shares changed" },
-    ),
-    line(
-      {
-        title: "Links",
-        description: "Links to other agents. Each agent has about ten, or fewer in a small swarm.",
-        unit: "short",
-      },
-      { expr: `min(${latest("loadswarm_links")})`, legend: "fewest" },
-      { expr: `max(${latest("loadswarm_links")})`, legend: "most" },
-      { expr: `min(${latest(`loadswarm_gossip_peers{kind="mesh"}`)})`, legend: "gossip mesh, fewest" },
-    ),
-    line(
-      {
-        title: "Traffic between agents",
-        description: "Bytes per second before encryption: frames to neighbours, and run records by gossip.",
-        unit: "Bps",
-      },
-      { expr: `sum by(topic, direction) (rate(loadswarm_gossip_bytes_total${W}))`, legend: "{{topic}} {{direction}}" },
-    ),
-    line(
-      {
-        title: "Run gossip",
-        description:
-          "Gossip messages per second. Duplicates arrive over redundant paths, which is what makes gossip reliable.",
-        unit: "mps",
-      },
-      { expr: `sum(rate(loadswarm_gossip_messages_total{topic="runs",direction="in"}${W}))`, legend: "new" },
-      { expr: `sum(rate(loadswarm_gossip_duplicates_total${W}))`, legend: "duplicate" },
-    ),
-    line(
-      {
-        id: 14,
-        title: "Versions of a run in use",
-        description:
-          "1 means that all agents have the latest update to each run. A higher value for more than a second or two means that a start or stop has not reached every agent.",
-        unit: "short",
-        limits: [[2, "orange"]],
-      },
-      {
-        expr: `max(count by(run_id) (count_values by(run_id) ("version", ${latest("loadswarm_plan_version")})))`,
-        legend: "most",
-      },
-    ),
-    line(
-      {
-        title: "Refused and dropped in the mesh",
-        description:
-          "Discarded frames, records and connections. A few are normal when members join or leave. Many indicate an overloaded agent or an unauthorised peer.",
-        unit: "short",
-      },
-      ...[
-        "frames_dropped",
-        "frames_refused",
-        "frames_unheard",
-        "members_refused",
-        "runs_refused",
-        "connections_refused",
-        "peers_refused",
-        "swarm_dropped",
-      ].map((name) => ({
-        expr: `sum(rate(loadswarm_${name}_total${W}))`,
-        legend: name.replaceAll("_", " "),
-      })),
     ),
   ],
 };
@@ -157,10 +94,10 @@ const QUORUM: Row = {
   panels: [
     number(
       {
-        title: "Agents without quorum",
+        title: "Without quorum (latest)",
         description:
           "These agents do not hear a quorum of their swarm. They refuse new runs and send no load, unless the plan has onMinority: hold.",
-        unit: "short",
+        unit: "locale",
         height: 8,
         limits: [[1, "red"]],
       },
@@ -170,7 +107,7 @@ const QUORUM: Row = {
       {
         title: "Quorum by zone",
         description: "Agents with and without a quorum. A whole zone without one indicates a network partition.",
-        unit: "short",
+        unit: "locale",
         width: 8,
       },
       { expr: `sum(${HAS_QUORUM})`, legend: "with quorum" },
@@ -181,17 +118,17 @@ const QUORUM: Row = {
         title: "Members by state",
         description:
           "The highest count that any agent reports. Unreachable members are still in the agreed view, but have not been heard lately.",
-        unit: "short",
+        unit: "locale",
         width: 8,
       },
       { expr: `max by(state) (${latest("loadswarm_swarm_members")})`, legend: "{{state}}" },
     ),
     number(
       {
-        title: "Agents in a second swarm",
+        title: "In a second swarm (latest)",
         description:
           "These agents know of a run that belongs to another swarm. If that swarm has lost its quorum, stop the run and start it again.",
-        unit: "short",
+        unit: "locale",
         height: 8,
         limits: [[1, "red"]],
       },
@@ -240,7 +177,7 @@ const GENERATOR: Row = {
   id: 21,
   panels: [
     line(
-      { title: "CPU", description: "Cores in use by each of the ten busiest agents.", unit: "short" },
+      { title: "CPU", description: "Cores in use by each of the ten busiest agents.", unit: "locale" },
       {
         expr: topRates((window) => `rate(process_cpu_seconds_total{job="loadswarm"}${window})`),
         legend: "{{instance}}",
@@ -250,7 +187,8 @@ const GENERATOR: Row = {
       {
         title: "CPU throttling",
         description:
-          "Fraction of time for which a container was throttled. Any value above 0 delays starts, so raise the CPU limit. The graph is empty without a limit.",
+          "Fraction of time for which a container was throttled. Any value above 0 delays starts, so raise the CPU limit.",
+        noValue: "No agent has a CPU limit",
         unit: "percentunit",
         limits: [[0.01, "red"]],
       },
@@ -273,11 +211,78 @@ const GENERATOR: Row = {
   ],
 };
 
-const DELAYS: Row = {
-  title: "Delays of timers and gossip",
+const MESH: Row = {
+  title: "Links, gossip and delays",
   id: 200,
   isCollapsed: true,
   panels: [
+    line(
+      {
+        id: 10,
+        title: "Links",
+        description: "Links to other agents. Each agent has about ten, or fewer in a small swarm.",
+        unit: "locale",
+      },
+      { expr: `min(${latest("loadswarm_links")})`, legend: "fewest" },
+      { expr: `max(${latest("loadswarm_links")})`, legend: "most" },
+      { expr: `min(${latest(`loadswarm_gossip_peers{kind="mesh"}`)})`, legend: "gossip mesh, fewest" },
+    ),
+    line(
+      {
+        id: 11,
+        title: "Traffic between agents",
+        description: "Bytes per second before encryption: frames to neighbours, and run records by gossip.",
+        unit: "Bps",
+      },
+      { expr: `sum by(topic, direction) (rate(loadswarm_gossip_bytes_total${W}))`, legend: "{{topic}} {{direction}}" },
+    ),
+    line(
+      {
+        id: 12,
+        title: "Run gossip",
+        description:
+          "Gossip messages per second. Duplicates arrive over redundant paths, which is what makes gossip reliable.",
+        unit: "mps",
+      },
+      { expr: `sum(rate(loadswarm_gossip_messages_total{topic="runs",direction="in"}${W}))`, legend: "new" },
+      { expr: `sum(rate(loadswarm_gossip_duplicates_total${W}))`, legend: "duplicate" },
+    ),
+    line(
+      {
+        id: 14,
+        title: "Versions of a run in use",
+        description:
+          "1 means that all agents have the latest update to each run. A higher value for more than a second or two means that a start or stop has not reached every agent.",
+        unit: "locale",
+        limits: [[2, "orange"]],
+      },
+      {
+        expr: `max(count by(run_id) (count_values by(run_id) ("version", ${latest("loadswarm_plan_version")})))`,
+        legend: "most",
+      },
+    ),
+    line(
+      {
+        id: 15,
+        title: "Refused and dropped in the mesh",
+        description:
+          "Discarded frames, records and connections. A few are normal when members join or leave. Many indicate an overloaded agent or an unauthorised peer.",
+        unit: "locale",
+      },
+      ...[
+        "frames_dropped",
+        "frames_refused",
+        "frames_unheard",
+        "members_refused",
+        "runs_refused",
+        "connections_refused",
+        "peers_refused",
+        "swarm_dropped",
+      ].map((name) => ({
+        expr: `sum(rate(loadswarm_${name}_total${W}))`,
+        legend: name.replaceAll("_", " "),
+      })),
+    ),
     line(
       {
         id: 13,
@@ -316,7 +321,7 @@ const PUSH: Row = {
       {
         title: "Samples",
         description: "Samples by result. Rejected, expired and skipped samples are missing from these dashboards.",
-        unit: "wps",
+        unit: "suffix:/s",
       },
       { expr: `sum by(result) (rate(loadswarm_remote_write_samples_total${W}))`, legend: "{{result}}" },
     ),
@@ -334,15 +339,15 @@ const PUSH: Row = {
         title: "Queued samples and series over the limit",
         description:
           "Samples are queued for twelve minutes while the receiver is down. An agent's series beyond 1,000 are counted together as __other__.",
-        unit: "short",
+        unit: "locale",
       },
       { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "queued samples" },
       { expr: `sum(${latest("loadswarm_remote_write_series_refused")})`, legend: "series over the limit" },
       { expr: `sum(${latest("loadswarm_remote_write_throttled")})`, legend: "agents that send less detail" },
     ),
     rows(
-      { title: "Agents", description: "The running agents and their versions.", width: 12 },
-      { name: "up", unit: "short", expr: `max by(instance, node, zone, version) (${latest("loadswarm_agent_info")})` },
+      { title: "Agents (latest)", description: "The running agents and their versions.", width: 12 },
+      { name: "up", unit: "locale", expr: `max by(instance, node, zone, version) (${latest("loadswarm_agent_info")})` },
     ),
   ],
 };
@@ -350,12 +355,12 @@ const PUSH: Row = {
 export const swarmHealth = () =>
   dashboardOf({
     uid: "loadswarm-swarm",
-    title: "Loadswarm / Swarm health",
     description:
       "The health of the agents and their links. If all is well here, a run's results reflect the target and not the generator.",
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    variables: [totalsVariable("")],
-    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, DELAYS, PUSH],
+    // No panel shows one run, but the links to the other dashboards pass it on.
+    variables: [runVariable("run_id", "Run").hide(VariableHide.HideVariable), totalsVariable("")],
+    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, PUSH, MESH],
   });

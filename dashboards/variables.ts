@@ -1,15 +1,24 @@
 // Defines the dashboards' variables: those that the user chooses, and hidden ones that adapt the queries to the agents.
 
 import {
+  DatasourceVariableBuilder,
   QueryVariableBuilder,
   TextBoxVariableBuilder,
   VariableHide,
   VariableRefresh,
   VariableSort,
 } from "@grafana/grafana-foundation-sdk/dashboard";
-import { DATASOURCE } from "./panels.ts";
+import { BEFORE_RANGE, lastBefore, lastIn } from "./counts.ts";
+import { DATASOURCE, STALE_AFTER } from "./panels.ts";
 
 export type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
+
+/** Without the value "default", Grafana would select the first data source in its list. */
+export const datasourceVariable = (): DatasourceVariableBuilder =>
+  new DatasourceVariableBuilder("datasource")
+    .label("Data source")
+    .type("prometheus")
+    .current({ text: "default", value: "default" });
 
 /** Returns a variable whose choices are the results of a query over the selected time range. */
 export function queryVariable(name: string, label: string, query: string): QueryVariableBuilder {
@@ -26,14 +35,13 @@ export function textVariable(name: string, label: string, value: string): TextBo
 }
 
 const selectorOf = (metric: string, matchers: string): string => (matchers === "" ? metric : `${metric}{${matchers}}`);
-const inRange = (selector: string): string => `last_over_time(${selector}[$__range])`;
 
 /**
  * Returns a variable that lists the runs of the time range, newest first, because Grafana preselects the first. Runs
  * of agents that push no start time come last. `label_values` would also list runs that ended before the range.
  */
 export function runVariable(name: string, label: string, matchers = ""): QueryVariableBuilder {
-  const byRun = (metric: string): string => `max by(run_id) (${inRange(selectorOf(metric, matchers))})`;
+  const byRun = (metric: string): string => `max by(run_id) (${lastIn(selectorOf(metric, matchers))})`;
   const runs = `sort_desc(${byRun("loadswarm_run_start_time_seconds")} or ${byRun("loadswarm_run_info")})`;
   return queryVariable(name, label, `query_result(${runs})`).regex('/run_id="([^"]+)"/').sort(VariableSort.Disabled);
 }
@@ -53,6 +61,12 @@ export function choice(name: string, condition: string, present: string, absent:
   const named = (expr: string, value: string): string => `label_replace(${expr}, "choice", "${value}", "", "")`;
   const expr = `${named(`count(${condition})`, present)} or on() ${named("vector(0)", absent)}`;
   return hidden(name, expr, '/choice="([^"]+)"/', absent);
+}
+
+/** This query has a result if a hidden variable has the given value. */
+export function equals(variable: string, value: string): string {
+  const tagged = (text: string): string => `label_replace(vector(1), "value", "${text}", "", "")`;
+  return `(${tagged(`\${${variable}}`)} and ${tagged(value)})`;
 }
 
 /** This is the agents' default. With a shorter step, long ranges would cost more and show no more. */
@@ -84,14 +98,55 @@ export function totalsVariable(runs: string): QueryVariableBuilder {
 
 /** This query has a result unless the swarm has merged all selected runs. A reporter of 0.4 merges no durations. */
 function unmerged(runs: string): string {
-  const tagged = (value: string): string => `label_replace(vector(1), "totals", "${value}", "", "")`;
-  const isSmall = `${inRange(`loadswarm_run_info{${runs}}`)} unless on(run_id) ${inRange(`loadswarm_swarm_requests_total{${runs}}`)}`;
-  return `(${isSmall}) or (${tagged("${totals}")} and ${tagged("loadswarm")})`;
+  const isSmall = `${lastIn(`loadswarm_run_info{${runs}}`)} unless on(run_id) ${lastIn(`loadswarm_swarm_requests_total{${runs}}`)}`;
+  return `(${isSmall}) or ${equals("totals", "loadswarm")}`;
 }
 
-/** Returns the prefix of the series that each agent pushes by request, or one that no metric has if merged ones exist. */
-export const namedVariable = (runs: string): QueryVariableBuilder =>
-  choice("named", unmerged(runs), "loadswarm", "none");
+/** Above this many agents, one of them merges the series by request (node/agent/metrics/swarm-metrics.ts). */
+const MERGED_ABOVE_AGENTS = 10;
+
+/**
+ * Returns the prefix of the series that each agent pushes by request, or one that no metric has if merged ones exist.
+ * Those cannot be used if the swarm was still small when the range began, because they lack the counts at that time.
+ */
+export function namedVariable(runs: string): QueryVariableBuilder {
+  const agents = `count by(run_id) (last_over_time(loadswarm_run_info{${runs}}[${STALE_AFTER}] offset $__range))`;
+  const wasSmall = `${agents} <= ${MERGED_ABOVE_AGENTS} unless on(run_id) ${lastBefore(`loadswarm_swarm_requests_total{${runs}}`)}`;
+  return choice("named", `${unmerged(runs)} or (${wasSmall})`, "loadswarm", "none");
+}
+
+/** Returns a word for titles, because the merged series have only percentiles since the start of the run. */
+export const namedP95Variable = (): QueryVariableBuilder =>
+  choice("named_p95", equals("named", "none"), "p95 since start", "p95");
+
+/** Returns the prefix of the time of publication (latest-repeat.ts), or one that no metric has if there is no repeat. */
+export function repeatsVariable(runs: string): QueryVariableBuilder {
+  const published = `loadswarm_run_publish_time_seconds{${runs}}`;
+  const times = `count_values by(run_id) ("time", ${lastBefore(published)}) or count_values by(run_id) ("time", ${lastIn(published)})`;
+  return choice("repeats", `count by(run_id) (${times}) > 1`, "loadswarm", "none");
+}
+
+/** These characters mean nothing special in a string or a regular expression. */
+const PLAIN = "\\w\\u0080-\\uffff-";
+const NO_RESTART = "no-agent-has-restarted";
+
+/**
+ * Returns the variables that counts.ts needs. `restarted` lists the agents whose counters went back to 0. A name can be
+ * any text, and Grafana does not escape quotes, so it holds only the name's last run of plain characters. It does no
+ * harm if those match further agents.
+ */
+export function countVariables(runs: string): Variable[] {
+  // A series may begin again long after the restart, so restarts shortly before the range count too.
+  const wentBack = (counter: string): string =>
+    `resets(${counter}[$__range]) > 0 or resets(${counter}${BEFORE_RANGE}) > 0 or min_over_time(${counter}[$__range]) < ${lastBefore(counter)}`;
+  const counters = [`\${totals}_iterations_total{${runs}}`, `loadswarm_swarm_events_total{event="lost"}`];
+  const agents = `count by(instance) (${counters.map(wentBack).join(" or ")}) or on() label_replace(vector(0), "instance", "${NO_RESTART}", "", "")`;
+  return [
+    repeatsVariable(runs),
+    hidden("restarted", agents, `/([${PLAIN}]+)[^${PLAIN}]*"\\} \\S+ \\S+$/`, "$__all").multi(true).includeAll(true),
+    choice("restart_step", equals("restarted", NO_RESTART), "1h", "1s"),
+  ];
+}
 
 /**
  * Returns the prefix of the histogram of all requests. A large swarm's is the merged one, because Prometheus takes

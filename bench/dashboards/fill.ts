@@ -56,7 +56,8 @@ function encodedPoints({ metric, value, histogram }: Result, toS: number, second
     const isWhole = Number.isInteger(number);
     if (COUNTER.test(metric["__name__"]!))
       return { atMs, value: isWhole ? Math.round(number * factor) : number * factor };
-    return { atMs, value: isWhole ? number : number * (1 + Math.random() / 100) };
+    const isConstant = isWhole || metric["__name__"]!.endsWith("_time_seconds");
+    return { atMs, value: isConstant ? number : number * (1 + Math.random() / 100) };
   });
   const writer = Writer.create();
   writePoints(writer, { series: { isHistogram: histogram !== undefined, startMs: 0 } as Series, points }, V1_FIELDS);

@@ -132,7 +132,7 @@ for (const [name, dashboard] of dashboards) {
 
     it("every panel has thresholds, because Grafana's default is red from 80", () => {
       for (const { title, fieldConfig } of drawn)
-        assert.deepEqual(fieldConfig.defaults.thresholds?.steps[0], { value: null, color: "green" }, title);
+        assert.equal(fieldConfig.defaults.thresholds?.steps[0].value, null, title);
     });
 
     it("in a large swarm, no open graph reads a series for each request or thread of each agent", () => {
@@ -161,6 +161,35 @@ for (const [name, dashboard] of dashboards) {
       for (const { title, targets = [] } of drawn)
         for (const { expr, legendFormat = "" } of targets)
           if (/\{\{(instance|node)\}\}/.test(legendFormat)) assert.match(expr, / and topk\(10, .* @ end\(\)/, title);
+    });
+
+    it("every number and table follows the time range, or says in its title that it does not", () => {
+      for (const { title, targets } of drawn) {
+        for (const { expr, legendFormat } of targets.filter(({ instant }) => instant)) {
+          if (/\((latest|since start)\)$/.test(title) || legendFormat.endsWith("(since start)")) continue;
+          assert.match(expr, /\[\$__range[\]:]/, title);
+          // The value of a counter includes what happened before the range, unless that is subtracted.
+          for (const [, counter] of expr.matchAll(/(?:last|max)_over_time\(([\w${}]+_total)\{/g))
+            assert.ok(
+              expr.split(counter).some((rest) => /^\{[^\]]*\] offset \$__range/.test(rest)),
+              title,
+            );
+        }
+      }
+    });
+
+    it("no number is abbreviated with the unit short", () => assert.doesNotMatch(textOf(dashboard), /"short"/));
+
+    it("selects the default data source, and links to the others with the run and the time range", () => {
+      const variables = new Map(dashboard.templating.list.map((one) => [one.name, one]));
+      assert.deepEqual(variables.get("datasource").current, { text: "default", value: "default" });
+      assert.equal(variables.get("run_id").skipUrlSync, false);
+      for (const { name, hide, skipUrlSync } of variables.values())
+        assert.ok(!hide || skipUrlSync || name === "run_id");
+      assert.deepEqual(
+        new Set(dashboard.links.filter((link) => link.keepTime && link.includeVars).map(({ url }) => url)),
+        new Set(dashboards.filter(([other]) => other !== name).map(([, { uid }]) => `/d/${uid}`)),
+      );
     });
 
     it("no two panels share an id or overlap", () => {
@@ -196,7 +225,7 @@ it("every dashboard becomes a ConfigMap that Grafana finds", () => {
 it("released dashboards and panels keep the uids and ids by which links refer to them", () => {
   for (const [name, uid, lastId, lastTitle] of [
     ["run-overview", "loadswarm-run", 29, "Checks"],
-    ["swarm-health", "loadswarm-swarm", 31, "Agents"],
+    ["swarm-health", "loadswarm-swarm", 31, "Agents (latest)"],
     ["run-comparison", "loadswarm-compare", 7, "Both runs"],
     ["endurance", "loadswarm-endurance", 14, "Agents"],
   ] as const) {
@@ -204,6 +233,21 @@ it("released dashboards and panels keep the uids and ids by which links refer to
     assert.equal(dashboard.uid, uid);
     assert.equal(panelsOf(dashboard).find(({ id }) => id === lastId)?.title, lastTitle);
   }
+});
+
+it("the first 1,000 pixels of the run overview show load, latency, failures and agents, and the endpoints follow", () => {
+  // Grafana's header and variables take about 150 pixels, and a row of its grid takes 38.
+  const isOnScreen = ({ gridPos: { y, h } }) => 150 + 38 * (y + h) <= 1000;
+  const { panels } = DASHBOARDS["run-overview"]();
+  const graphs = panels.filter((one) => isOnScreen(one) && one.type === "timeseries").map(({ title }) => title);
+  for (const title of [
+    "Iterations per second: planned and started",
+    "Request duration",
+    "Failed requests",
+    "Agents in the run",
+  ])
+    assert.ok(graphs.includes(title), title);
+  assert.equal(panels.find((one) => !isOnScreen(one)).title, "Endpoints");
 });
 
 it("every dashboard has a unique uid", () => {

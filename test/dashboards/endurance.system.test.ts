@@ -81,7 +81,7 @@ describe("the planned rate", { skip }, () => {
   ] as const) {
     it(`stays the same when an agent ${what}`, () => {
       const both = [...agent("a", "0.5 1 1", "50 100 100"), ...agent("b", shares, rates)];
-      assertValue(resolve(plannedRate('run_id="r"'), {}), both, "10s", RATE);
+      assertValue(resolve(plannedRate('run_id="r"', "[20s]"), {}), both, "10s", RATE);
     });
   }
 });

@@ -49,6 +49,9 @@ export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
 export const OF_FEATURES =
   /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
 
+/** Matches the percentiles that only a large swarm has, unless a query falls back to them. */
+export const OF_LARGE_SWARMS = /^(?!.*histogram_quantile).*loadswarm_swarm_request_duration_seconds/;
+
 /** The hidden variables have these values for a small swarm of today's agents that push every five seconds. */
 const HIDDEN = {
   push_seconds: "5",
@@ -56,6 +59,9 @@ const HIDDEN = {
   totals: "loadswarm_agent",
   named: "loadswarm",
   latency: "loadswarm_agent",
+  repeats: "loadswarm",
+  restarted: "no-agent-has-restarted",
+  restart_step: "1h",
 };
 
 export function resolve(expr: string, variables: Readonly<Record<string, string>>): string {

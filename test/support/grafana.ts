@@ -25,6 +25,7 @@ interface Variable {
   readonly query: string | { readonly query: string };
   readonly regex?: string;
   readonly sort?: number;
+  readonly includeAll?: boolean;
 }
 
 /** A graph gets one point for each pixel of its width on a screen of this width. */
@@ -65,7 +66,7 @@ export class DashboardView {
     );
   }
 
-  /** Each variable takes its first choice, unless `chosen` has a value for it. Times are in seconds since the epoch. */
+  /** Each variable takes its first choice or all, unless `chosen` has a value for it. Times are in seconds since the epoch. */
   static async open(
     dashboard: Dashboard,
     prometheus: Prometheus,
@@ -77,7 +78,9 @@ export class DashboardView {
     for (const variable of (dashboard.templating.list ?? []) as unknown as Variable[]) {
       const { name, type, query } = variable;
       if (type === "query") view.choices[name] = await view.#choicesOf(variable);
-      view.values[name] = chosen[name] ?? (type === "textbox" ? String(query) : (view.choices[name]?.[0] ?? ""));
+      const choices = view.choices[name] ?? [];
+      const selected = variable.includeAll && choices.length > 1 ? `(${choices.join("|")})` : (choices[0] ?? "");
+      view.values[name] = chosen[name] ?? (type === "textbox" ? String(query) : selected);
     }
     return view;
   }

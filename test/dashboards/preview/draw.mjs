@@ -1,35 +1,6 @@
 // Draws a dashboard's query results in the browser, with Grafana's grid layout and with graphs by uPlot.
 
-import { stack, text } from "./format.mjs";
-
-const { uPlot, DASHBOARD } = globalThis;
-const COLUMN_PX = 58;
-const ROW_PX = 33;
-const GAP_PX = 6;
-const LEGEND_ROWS = 6;
-const PALETTE = [
-  "#3274d9",
-  "#e0752d",
-  "#37872d",
-  "#a352cc",
-  "#c4162a",
-  "#967302",
-  "#5c9ead",
-  "#e05fa0",
-  "#6d7278",
-  "#1f60c4",
-];
-/** Maps Grafana's colour names to RGB values. */
-const COLOURS = {
-  green: "#37872d",
-  orange: "#fa6400",
-  red: "#e02f44",
-  blue: "#3274d9",
-  purple: "#a352cc",
-  yellow: "#b58900",
-  "dark-red": "#a3000f",
-  "semi-dark-blue": "#6b90c9",
-};
+const { uPlot, grafana, DASHBOARD } = globalThis;
 /** Each kind of annotation has a letter, so that the marks can be distinguished without colour. */
 const LETTERS = {
   Published: "P",
@@ -45,10 +16,10 @@ const AXIS = {
   stroke: "#52545c",
   grid: { stroke: "#e4e5e8", width: 1 },
   ticks: { stroke: "#d0d1d6", width: 1, size: 4 },
-  font: "11px DejaVu Sans",
+  font: "11px Liberation Sans, DejaVu Sans",
 };
 
-const colourOf = (name) => COLOURS[name] ?? name;
+const text = (unit, value) => grafana.formattedValueToString(grafana.getValueFormat(unit)(value));
 
 function element(parent, tag, className, content = "") {
   const made = document.createElement(tag);
@@ -59,17 +30,21 @@ function element(parent, tag, className, content = "") {
 }
 
 function header() {
-  const { title, description, variables, marks } = DASHBOARD;
+  const { title, variables, links, marks } = DASHBOARD;
   const top = element(document.body, "header", "");
   element(top, "h1", "", title);
-  element(top, "p", "", description);
-  const line = element(top, "p", "variables");
-  for (const [name, value] of variables) element(line, "span", "variable", `${name} = ${value}`);
-  const legend = element(top, "p", "marks", "Marks on the graphs: ");
-  for (const { name, colour, times } of marks) {
-    const mark = element(legend, "span", times.length > 0 ? "mark" : "mark none");
-    element(mark, "b", "", LETTERS[name] ?? "?").style.background = colourOf(colour);
-    mark.append(` ${name}${times.length > 0 ? "" : " (none)"}`);
+  const controls = element(top, "p", "");
+  for (const [label, value] of variables) {
+    const control = element(controls, "span", "control");
+    element(control, "b", "", label);
+    control.append(value);
+  }
+  for (const link of links) element(controls, "span", "control link", link);
+  const legend = element(top, "p", "");
+  for (const { name, colour } of marks.filter(({ times }) => times.length > 0)) {
+    const mark = element(legend, "span", "mark");
+    element(mark, "b", "", LETTERS[name]).style.background = colour;
+    mark.append(` ${name}`);
   }
 }
 
@@ -84,13 +59,14 @@ function overlays(limits) {
     ctx.lineWidth = 1;
     ctx.font = "bold 9px DejaVu Sans";
     for (const { name, colour, times } of DASHBOARD.marks) {
-      ctx.strokeStyle = ctx.fillStyle = colourOf(colour);
+      ctx.strokeStyle = ctx.fillStyle = colour;
       for (const time of times) {
         const x = Math.round(u.valToPos(time, "x", true)) + 0.5;
         ctx.setLineDash([2, 3]);
         line(ctx, x, bbox.top, x, bbox.top + bbox.height);
         ctx.textAlign = "center";
-        ctx.fillText(LETTERS[name] ?? "?", x, bbox.top - 2);
+        ctx.clearRect(x - 4, bbox.top - 11, 8, 10);
+        ctx.fillText(LETTERS[name], x, bbox.top - 2);
       }
     }
     ctx.lineWidth = 1.5;
@@ -98,7 +74,7 @@ function overlays(limits) {
     for (const { value, color } of limits) {
       const y = u.valToPos(value, "y", true);
       if (value === null || y < bbox.top) continue;
-      ctx.strokeStyle = colourOf(color);
+      ctx.strokeStyle = color;
       line(ctx, bbox.left, y, bbox.left + bbox.width, y);
     }
     ctx.restore();
@@ -125,94 +101,92 @@ const xAxis = () => ({
 const BINARY = Array.from({ length: 24 }, (_, i) => 2 ** (i + 10));
 const yAxis = (unit) => ({
   ...AXIS,
-  ...(unit === "bytes" ? { incrs: BINARY } : {}),
-  size: 74,
+  ...(unit === "bytes" && { incrs: BINARY }),
+  ...(unit === "locale" && { incrs: [0.01, 0.02, 0.05, 0.1, 0.2, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 1e4, 1e5] }),
+  size: (_, labels) => 12 + 6.5 * Math.max(0, ...(labels ?? []).map(({ length }) => length)),
   gap: 3,
   values: (_, ticks) => ticks.map((tick) => text(unit, tick)),
 });
-const timeRange = () => [DASHBOARD.times[0], DASHBOARD.times.at(-1)];
-const common = (width, height) => ({
-  width,
-  height,
+const timeRange = () => [DASHBOARD.fromS, DASHBOARD.toS];
+const common = (plot) => ({
+  width: plot.clientWidth,
+  height: plot.clientHeight,
   padding: [12, 30, 0, 0],
   legend: { show: false },
   cursor: { show: false },
 });
 
-/** Returns a colour mixed half and half with white. */
-function paler(colour) {
-  return `#${[1, 3, 5].map((at) => (128 + (Number.parseInt(colour.slice(at, at + 2), 16) >> 1)).toString(16).padStart(2, "0")).join("")}`;
+/** Adds to each line all the lines below it. Gaps add nothing. */
+function stack(lines) {
+  const sums = new Array(lines[0].length).fill(0);
+  return lines.map((values) => values.map((value, i) => (value === null ? null : (sums[i] += value))));
 }
 
-/**
- * Returns the top of the y axis. A limit is included only if it is at most twice the largest value, because a higher
- * one would flatten the lines.
- */
-function highest(values, limits, max) {
-  const peak = Math.max(0, ...values.filter((value) => value !== null));
-  const drawn = limits.map(({ value }) => value).filter((value) => value !== null && value <= 2 * peak);
-  return max ?? (Math.max(peak, ...drawn) * 1.08 || 1);
-}
-
-function graph(box, { panel, lines }, width, height) {
+function graph(body, { panel, lines }) {
   const { unit, min, max, thresholds, custom } = panel.fieldConfig.defaults;
-  const limits = thresholds?.steps.filter(({ value }) => value !== null) ?? [];
-  const isStacked = custom?.stacking?.mode === "normal";
-  const values = lines.map((one) => one.values);
+  const plot = element(body, "div", "plot");
+  legend(body, panel.options.legend, lines);
+  const times = [...new Set(lines.flatMap(({ points }) => points.map(([time]) => time)))].sort((a, b) => a - b);
+  const values = lines.map(({ points }) => new Map(points)).map((at) => times.map((time) => at.get(time) ?? null));
+  const isStacked = custom.stacking?.mode === "normal";
   const drawn = isStacked ? stack(values) : values;
-  const order = isStacked ? drawn.map((_, i) => drawn.length - 1 - i) : drawn.map((_, i) => i);
-  const series = order.map((i) => {
-    const stroke = PALETTE[i % PALETTE.length];
-    // Stacked areas are painted over each other, so their fill must be opaque.
-    return { stroke, width: 1.6, fill: isStacked ? paler(stroke) : `${stroke}14`, points: { show: false } };
-  });
-  // A value between two gaps cannot form a line, so it is drawn as a point.
-  series.forEach((one, s) => {
-    const alone = drawn[order[s]].flatMap((v, i, all) =>
-      v !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : [],
-    );
-    if (alone.length > 0) one.points = { show: true, size: 5, fill: one.stroke, filter: () => alone };
-  });
+  const series = lines.map(({ colour, style }) => ({
+    stroke: colour,
+    width: 1.5,
+    dash: style.lineStyle?.dash,
+    fill: `color-mix(in srgb, ${colour} ${style.fillOpacity}%, transparent)`,
+    points: { show: false },
+    ...(custom.lineInterpolation === "stepAfter" && { paths: uPlot.paths.stepped({ align: 1 }) }),
+  }));
+  const highest = max ?? (1.08 * Math.max(custom.axisSoftMax ?? 0, ...drawn.flat()) || 1);
   new uPlot(
     {
-      ...common(width, height),
+      ...common(plot),
       scales: {
         x: { time: false, range: timeRange },
-        y: { range: () => [min ?? Math.min(0, ...drawn.flat()), highest(drawn.flat(), limits, max)] },
+        y: { range: () => [min ?? Math.min(0, ...drawn.flat()), highest] },
       },
       axes: [xAxis(), yAxis(unit)],
       series: [{}, ...series],
-      hooks: { draw: [overlays(limits)] },
+      bands: isStacked ? lines.slice(1).map((_, i) => ({ series: [i + 2, i + 1] })) : [],
+      hooks: { draw: [overlays(thresholds.steps)] },
     },
-    [DASHBOARD.times, ...order.map((i) => drawn[i])],
-    box,
+    [times, ...drawn],
+    plot,
   );
-  legend(box, unit, lines);
 }
 
-function legend(box, unit, lines) {
-  const table = element(box, "table", "legend");
+function legend(body, { displayMode, placement, calcs }, lines) {
+  const label = (parent, { colour, name }) => {
+    element(parent, "i", "").style.background = colour;
+    parent.append(name);
+  };
+  body.classList.add(placement);
+  if (displayMode === "list") {
+    const list = element(body, "p", "list");
+    for (const one of lines) {
+      const name = [one.name, ...calcs.map((calc, i) => `${calc}: ${one.calcs[i]}`)].join(" · ");
+      label(element(list, "span", ""), { ...one, name });
+    }
+    return;
+  }
+  const table = element(body, "table", "legend");
   const head = element(table, "tr", "");
-  for (const name of ["", "mean", "max"]) element(head, "th", "", name);
-  lines.slice(0, LEGEND_ROWS).forEach((one, i) => {
-    const known = one.values.filter((value) => value !== null);
+  for (const name of ["", ...calcs]) element(head, "th", "number", name);
+  for (const one of lines) {
     const row = element(table, "tr", "");
-    const name = element(row, "td", "");
-    element(name, "i", "").style.background = PALETTE[i % PALETTE.length];
-    name.append(` ${one.legend}`);
-    const mean = known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
-    for (const value of [mean, known.length === 0 ? null : Math.max(...known)])
-      element(row, "td", "number", text(unit, value));
-  });
-  if (lines.length > LEGEND_ROWS)
-    element(element(table, "tr", ""), "td", "more", `and ${lines.length - LEGEND_ROWS} more`);
+    label(element(row, "td", ""), one);
+    for (const value of one.calcs) element(row, "td", "number", value);
+  }
 }
 
 /** Draws a heatmap in which buckets with more requests are darker. */
-function heatmap(box, { panel, cells }, width, height) {
-  const filled = cells.filter(({ low, count }) => low > 0 && count > 0);
+function heatmap(body, { panel, cells }) {
+  const plot = element(body, "div", "plot");
+  const [first, second] = new Set(cells.map(({ time }) => time));
+  const step = second - first;
+  const filled = cells.filter(({ time, low, count }) => time - step >= DASHBOARD.fromS && low > 0 && count > 0);
   const peak = Math.max(...filled.map(({ count }) => count));
-  const step = DASHBOARD.times[1] - DASHBOARD.times[0];
   const range = [Math.min(...filled.map(({ low }) => low)), Math.max(...filled.map(({ high }) => high))];
   const draw = (u) => {
     for (const { time, low, high, count } of filled) {
@@ -229,7 +203,7 @@ function heatmap(box, { panel, cells }, width, height) {
   const unit = panel.fieldConfig.defaults.unit;
   new uPlot(
     {
-      ...common(width, height),
+      ...common(plot),
       scales: { x: { time: false, range: timeRange }, y: { distr: 3, range } },
       axes: [
         xAxis(),
@@ -242,31 +216,23 @@ function heatmap(box, { panel, cells }, width, height) {
       series: [{}, { show: false }],
       hooks: { drawAxes: [draw], draw: [overlays([])] },
     },
-    [DASHBOARD.times, DASHBOARD.times.map(() => null)],
-    box,
+    [timeRange(), [null, null]],
+    plot,
   );
-  element(box, "p", "scale", `darkest: ${text("reqps", peak)} in one bucket`);
 }
 
-function number(box, { panel, number: value }) {
-  const { unit, decimals, thresholds } = panel.fieldConfig.defaults;
-  const reached = (thresholds?.steps ?? []).filter((step) => step.value === null || value >= step.value).at(-1);
-  element(box, "div", "big", text(unit, value, decimals)).style.color = colourOf(reached?.color ?? "#1f2126");
+function number(body, { stat }) {
+  element(body, "div", "big", stat.text).style.color = stat.colour;
 }
 
-function table(box, { panel, rows, columns }) {
-  const units = new Map(
-    (panel.fieldConfig.overrides ?? []).map(({ matcher, properties }) => [matcher.options, properties[0]?.value]),
-  );
-  const made = element(box, "table", "rows");
+function table(body, { columns }) {
+  const made = element(body, "table", "rows");
   const head = element(made, "tr", "");
-  for (const name of columns) element(head, "th", units.has(name) ? "number" : "", name);
-  for (const values of rows) {
+  for (const { name, isNumber } of columns) element(head, "th", isNumber ? "number" : "", name);
+  for (const i of columns[0].texts.keys()) {
     const row = element(made, "tr", "");
-    values.forEach((value, i) => {
-      const unit = units.get(columns[i]);
-      element(row, "td", unit === undefined ? "" : "number", unit === undefined ? String(value) : text(unit, value));
-    });
+    for (const { isNumber, texts, colours } of columns)
+      element(row, "td", isNumber ? "number" : "", texts[i]).style.color = colours[i] ?? "";
   }
 }
 
@@ -274,30 +240,17 @@ const DRAW = { timeseries: graph, heatmap, stat: number, table };
 
 function panels() {
   const grid = element(document.body, "main", "");
-  let bottom = 0;
   for (const data of DASHBOARD.panels) {
-    const { type, title, description = "", gridPos } = data.panel;
+    const { type, title, gridPos, fieldConfig, collapsed, panels: inside } = data.panel;
     const box = element(grid, "section", type);
-    const [width, height] = [gridPos.w * COLUMN_PX - GAP_PX, gridPos.h * ROW_PX - GAP_PX];
-    Object.assign(box.style, {
-      left: `${gridPos.x * COLUMN_PX}px`,
-      top: `${gridPos.y * ROW_PX}px`,
-      width: `${width}px`,
-      height: `${height}px`,
-    });
-    bottom = Math.max(bottom, (gridPos.y + gridPos.h) * ROW_PX);
-    element(box, "h2", "", title);
-    if (type !== "row" && type !== "stat") element(box, "p", "description", description);
-    const isEmpty =
-      type !== "row" && data.lines.length + data.cells.length + data.rows.length === 0 && data.number === null;
-    if (isEmpty) element(box, "p", "empty", "No data");
-    else if (type !== "row") {
-      const legendPx = type === "timeseries" ? 15 * (Math.min(data.lines.length, LEGEND_ROWS + 1) + 1) : 16;
-      const used = box.lastChild.offsetTop + box.lastChild.offsetHeight;
-      DRAW[type](box, data, width - 12, Math.max(90, height - used - legendPx - 8));
-    }
+    box.style.gridArea = `span ${gridPos.h} / ${gridPos.x + 1} / auto / span ${gridPos.w}`;
+    element(box, "h2", "", collapsed ? `› ${title} (${inside.length} panels)` : title);
+    if (type === "row") continue;
+    const body = element(box, "div", "body");
+    const isEmpty = (data.lines ?? data.cells ?? data.columns)?.length === 0;
+    if (isEmpty) element(body, "p", "empty", fieldConfig.defaults.noValue ?? "No data");
+    else DRAW[type](body, data);
   }
-  grid.style.height = `${bottom}px`;
 }
 
 header();

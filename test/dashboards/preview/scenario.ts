@@ -10,9 +10,9 @@ const AGENTS = 4;
 const BASE_SECONDS = 75;
 const RUN_SECONDS = 180;
 /** These are the times of the scenario's events, in seconds from the start of the second run. */
-const CRASH_AT = 55;
+export const CRASH_AT = 55;
 const JOIN_AT = 85;
-const DEGRADE_AT = 110;
+export const DEGRADE_AT = 110;
 const RECOVER_AT = 130;
 const LEAVE_AT = 150;
 /** The scenario waits for two more pushes after the last request. */
@@ -97,7 +97,7 @@ function planOf(target: string, seconds: number): string {
         ],
         flow: [
           { get: "/home", name: "home", expect },
-          { get: "/search?q=shoes", name: "search", expect: { ...expect, maxDuration: "250ms" } },
+          { get: "/search?q=shoes", name: "search", expect: { ...expect, maxDuration: "500ms" } },
           { get: "/item/7", name: "item", expect },
         ],
       },
@@ -105,11 +105,11 @@ function planOf(target: string, seconds: number): string {
         executor: "constant-arrival-rate",
         rate: 12,
         duration: `${seconds}s`,
-        maxVUs: 12,
+        maxVUs: 32,
         flow: [{ post: "/cart", name: "cart", expect }, { think: "400ms" }, { post: "/order", name: "order", expect }],
       },
     },
-    thresholds: { http_req_duration: ["p(95)<150", "p(99)<200"], http_req_failed: ["rate<0.005"] },
+    thresholds: { http_req_duration: ["p(95)<200", "p(99)<400"], http_req_failed: ["rate<0.005"] },
   });
 }
 

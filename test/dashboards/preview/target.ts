@@ -12,7 +12,7 @@ const COMPUTED_MS = 45;
  * A degraded target fails this percentage of requests, a third of them without a response. All requests also take
  * DEGRADED_FACTOR times as long.
  */
-const DEGRADED_PERCENT = 6;
+const DEGRADED_PERCENT = 40;
 const DEGRADED_FACTOR = 3;
 
 export class PreviewTarget {

@@ -244,7 +244,10 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
         [isLean ? "protocol" : "protocol broken"]: count("broken"),
       });
       assert.equal(await number(run, "Failed iterations"), count("pay"));
-      assert.deepEqual([await number(run, "Failed thresholds"), await number(run, "Warnings")], [1, 2]);
+      assert.deepEqual(
+        [await number(run, "Thresholds (since start)"), await number(run, "Warnings (since start)")],
+        [1, 2],
+      );
     });
 
     it(`${run}: VUs and the target's resources are shown`, async () => {
@@ -263,10 +266,10 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
       );
       for (const result of ["received", "missing", "duplicated", "unobserved"]) {
         const expected = { open: delivery.open[result], lost: delivery.lost[result] };
-        assert.deepEqual(await final(run, "Delivery by subscription", result), expected, result);
+        assert.deepEqual(await final(run, "Delivery by subscription (since start)", result), expected, result);
       }
       // On a busy machine a subscriber may join late, and the ledger then calls the lost messages unobserved.
-      const absent = (result: string) => number(run, "Missing and duplicated messages", result);
+      const absent = (result: string) => number(run, "Missing and duplicated messages (since start)", result);
       assert.equal(
         (await absent("missing")) + (await absent("unobserved")) + delivery.open.received,
         published("open") + published("lost"),
@@ -312,7 +315,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
       );
     }
     assert.equal(await number("script", "Counter $counter: count"), 3 * streams);
-    assert.equal(await number("script", "Gauge $gauge: value"), -7);
+    assert.equal(await number("script", "Gauge $gauge (latest)"), -7);
     assert.equal(await number("script", "Rate $rate: overall"), 0.75);
     assertNear(await number("script", "Trend $trend: p95"), 250);
     assert.equal(await number("script", "Failed checks"), streams);
@@ -336,7 +339,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
 
   it("every agent has a quorum", async () => {
     // An agent that has just stalled is briefly without one.
-    await until("none lacks it", async () => (await number("full", "Agents without quorum")) === 0);
+    await until("none lacks it", async () => (await number("full", "Without quorum (latest)")) === 0);
     await until("all have it", async () => (await number("full", "Quorum by zone", "with quorum")) === 3);
   });
 });
