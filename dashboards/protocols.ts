@@ -3,7 +3,7 @@
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, rows } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
-import { countVariables, runVariable, totalsVariable } from "./variables.ts";
+import { countVariables, runVariable } from "./variables.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
 const DURATION = "loadswarm_operation_duration_seconds";
@@ -243,6 +243,6 @@ export const protocols = () =>
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    variables: [runVariable("run_id", "Run"), totalsVariable(F), ...countVariables(F)],
+    variables: [runVariable("run_id", "Run"), ...countVariables(F, `${OPERATIONS}{${F}}`)],
     rows: [ALL, BROKERS, WEBSOCKET, SSE, GRPC_CALLS, TOKENS],
   });

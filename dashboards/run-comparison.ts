@@ -3,7 +3,7 @@
 import { dashboardOf } from "./frame.ts";
 import { line, rows, W } from "./panels.ts";
 import { requestColumns } from "./request-columns.ts";
-import { DURATION, FAILED, REQUESTS } from "./run-queries.ts";
+import { DURATION, FAILED, NAMED_REQUESTS, REQUESTS } from "./run-queries.ts";
 import {
   countVariables,
   latencyVariable,
@@ -48,7 +48,7 @@ export const runComparison = () =>
       totalsVariable(BOTH),
       namedVariable(BOTH),
       latencyVariable(BOTH),
-      ...countVariables(BOTH),
+      ...countVariables(BOTH, `${NAMED_REQUESTS}{${BOTH}}`),
       textVariable("shift", "Shift (seconds)", "0"),
     ],
     rows: [

@@ -6,7 +6,7 @@ import { heat, latest, line, number, rows, stacked, topGauges, topTen, W, WHOLE_
 import { requestColumns } from "./request-columns.ts";
 import { FAILURES_AND_AGENTS, LOAD_AND_LATENCY } from "./run-answers.ts";
 import { CHECKS_AND_THRESHOLDS, FAILURES } from "./run-failures.ts";
-import { DROPPED, DURATION, F, NAMED_DURATION, perSecond, total } from "./run-queries.ts";
+import { DROPPED, DURATION, F, ITERATIONS, NAMED_DURATION, perSecond, total } from "./run-queries.ts";
 import { BY_ZONE } from "./run-zones.ts";
 import {
   countVariables,
@@ -261,7 +261,7 @@ export const runOverview = () =>
       namedVariable(F),
       namedP95Variable(),
       latencyVariable(F),
-      ...countVariables(F),
+      ...countVariables(F, `${ITERATIONS}{${F}}`, `loadswarm_swarm_events_total{event="lost"}`),
       ...customVariables(),
     ],
     rows: [

@@ -90,10 +90,10 @@ export const intervalVariables = (): Variable[] => [
  * add up the series by request instead, which is slower. One sample is tolerated, because a push may be half stored.
  */
 export function totalsVariable(runs: string): QueryVariableBuilder {
-  const pushes = (metric: string): string =>
-    `sum by(run_id, instance) (count_over_time(${selectorOf(metric, runs)}[$__range]))`;
-  const [all, withTotals] = [pushes("loadswarm_run_info"), pushes("loadswarm_run_start_time_seconds")];
-  return choice("totals", `${all} unless (${withTotals} + 1 >= ${all})`, "loadswarm", "loadswarm_agent");
+  const pushes = (metric: string): string => `count_over_time(${selectorOf(metric, runs)}[$__range])`;
+  // The label `plan` keeps the two kinds of series apart until they are added up.
+  const withoutTotals = `sum by(run_id, instance) (${pushes("loadswarm_run_info")} or -${pushes("loadswarm_run_start_time_seconds")})`;
+  return choice("totals", `${withoutTotals} > 1`, "loadswarm", "loadswarm_agent");
 }
 
 /** This query has a result unless the swarm has merged all selected runs. A reporter of 0.4 merges no durations. */
@@ -131,15 +131,14 @@ const PLAIN = "\\w\\u0080-\\uffff-";
 const NO_RESTART = "no-agent-has-restarted";
 
 /**
- * Returns the variables that counts.ts needs. `restarted` lists the agents whose counters went back to 0. A name can be
- * any text, and Grafana does not escape quotes, so it holds only the name's last run of plain characters. It does no
- * harm if those match further agents.
+ * Returns the variables that counts.ts needs. `restarted` lists the agents at which one of `counters` went back to 0.
+ * A name can be any text, and Grafana does not escape quotes, so the list has only each name's last run of plain
+ * characters. It does no harm if those match further agents.
  */
-export function countVariables(runs: string): Variable[] {
+export function countVariables(runs: string, ...counters: readonly string[]): Variable[] {
   // A series may begin again long after the restart, so restarts shortly before the range count too.
   const wentBack = (counter: string): string =>
     `resets(${counter}[$__range]) > 0 or resets(${counter}${BEFORE_RANGE}) > 0 or min_over_time(${counter}[$__range]) < ${lastBefore(counter)}`;
-  const counters = [`\${totals}_iterations_total{${runs}}`, `loadswarm_swarm_events_total{event="lost"}`];
   const agents = `count by(instance) (${counters.map(wentBack).join(" or ")}) or on() label_replace(vector(0), "instance", "${NO_RESTART}", "", "")`;
   return [
     repeatsVariable(runs),
