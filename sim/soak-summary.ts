@@ -1,4 +1,4 @@
-// Formats soak results as a table for docs/guarantees.md: the worst value of each guarantee under each of its bounds.
+// Formats soak results as a table for docs/internals/limits.md: the worst value of each guarantee under each of its bounds.
 
 import type { Finding } from "./checks/invariants.ts";
 import { value } from "./report.ts";

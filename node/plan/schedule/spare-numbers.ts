@@ -1,7 +1,8 @@
 // Reserves spare iteration numbers for a script's VUs, in case all agents that tracked a VU's own numbers are lost.
 //
 // Nobody then knows which of the VU's numbers were used. Spare numbers are safe, because they are never assigned
-// normally.
+// normally: half of the numbers above ten million are spare. A VU takes one only after it has waited 2 s for its own, and
+// then at most one per millisecond.
 
 import { position } from "./stripe.ts";
 

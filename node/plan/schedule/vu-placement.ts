@@ -2,7 +2,8 @@
 // stripe (interval) contains that position.
 //
 // If each scenario counted its places from 0, twelve scenarios of one VU would all run in one thread. So the places of a
-// scenario follow those of the scenarios that run beside it.
+// scenario follow those of the scenarios that run beside it. Two kinds still count from 0: an arrival rate with zones or
+// `stages[].maxVUs`, and JMeter's thread groups if they run in sequence or share state, so that their first threads share a JVM.
 
 import type { Plan, Scenario } from "../types.ts";
 import { owns, type Stripe, StripeWalk } from "./stripe.ts";

@@ -122,8 +122,7 @@ it("no agent is declared lost because its former observers left long ago", () =>
 
 describe("agents with 1 to 64 threads keep every guarantee", () => {
   const THREADS = [1, 1, 2, 4, 15, 64];
-  // `saturated` is excluded, because an agent that outweighs all the rest sheds its share too slowly (see "Known
-  // limits" in docs/guarantees.md).
+  // `saturated` is excluded, because an agent that outweighs all the rest sheds its share too slowly.
   const scenarios = SCENARIOS.filter(
     (one) => unsupportedReason(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated",
   );
