@@ -1,5 +1,8 @@
 // Defines the types of a simulator scenario, which is plain data: a timeline of faults and the guarantees that must
 // hold.
+//
+// Scenarios whose name starts with rest- begin with an idle swarm, and the mixtures draw overlapping faults from the
+// seed. Only those that end in -publish wait for a quorum before they publish, as a real agent does.
 
 import type { Zone } from "../../node/plan/types.ts";
 import type { Threading } from "../agent/threads.ts";

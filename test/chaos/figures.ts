@@ -3,6 +3,9 @@
 // Unlike a real swarm, the agents here share the cores of one host, and the measurements allow for that. If a timer
 // thread sees the host stall for S ms, then S ms' worth of requests may arrive in the next window. Agents that wait W
 // ms for a core correctly drop W ms' worth of requests.
+//
+// That never hides a missing agent. With forty agents, the takeover of a single one may read up to 0.75 s too low, so
+// the table has the uncorrected values in brackets.
 
 import type { Hit } from "./nginx-log.ts";
 

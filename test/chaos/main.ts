@@ -3,6 +3,10 @@
 // CHAOS_AGENTS sets the maximum number of agents (default 40). CHAOS_ONLY selects scenarios whose name contains its
 // value. CHAOS_TABLE names a file for the table, and CHAOS_LOGS a folder for the agents' logs. CHAOS_SLOWER slows time
 // for all processes by a factor, which allows more agents than the cores could otherwise run.
+//
+// An agent needs 150 MB, and two cores are enough for eight to twelve agents under faults. For forty, use
+// CHAOS_SLOWER=4 (time dilation: Gupta et al., "To Infinity and Beyond: Time-Warped Network Emulation", NSDI 2006). The
+// kernel's clock is not slowed, so connection requests are retried sooner than they would be.
 
 import { writeFileSync } from "node:fs";
 import { again, faketimeMissing, mustSlowDown } from "../support/dilation.ts";

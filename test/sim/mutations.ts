@@ -1,4 +1,7 @@
 // Lists faults that tests plant in the core, and runs the simulator with one of them.
+//
+// Each fault replaces a piece of the core's source text. With the core's assertions off, it must violate a guarantee
+// within 100 seeds. With them on, some faults must trip an assertion first.
 
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

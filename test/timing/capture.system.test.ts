@@ -1,5 +1,7 @@
 // Runs generated tests between two network namespaces, and compares every time with a packet capture. Loopback would
 // hide pacing, windows and loss. The variable LOADSWARM chooses another build's main file.
+//
+// A seed chooses the protocol, the sizes, the network, and the generator's computing and pauses.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

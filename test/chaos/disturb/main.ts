@@ -1,4 +1,8 @@
 // Implements `npm run disturb`, which runs many seeds of random disturbances on real agents.
+//
+// --from names the first seed, and --checkout tests another checkout. No number may arrive twice. None may be missing,
+// unless an agent was killed or stalled for over 0.7 s. A seed is run again only if an agent waited over 1 s for a core
+// and the command got no result.
 
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";

@@ -1,5 +1,8 @@
 // Starts a real Kubernetes cluster on this machine, and runs commands in it. Its nodes are Linux namespaces with a
 // kubelet and containerd. The scripts beside this file say how they are built.
+//
+// Each node has its own namespaces, cgroups and kube-proxy. In the nightly suite, kube-router enforces the
+// NetworkPolicies. Nothing is pulled: buildah makes the base images from Debian's packages and the checkout's Node.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,7 @@
 // Simulates scenarios in sequence and renewals, under crashes, partitions, joins, leaves, changes of the rate and stops.
+//
+// Faults also strike just when an agent proposes a start or marks it as agreed. SEEDS=1-1000 runs as many seeds as the
+// nightly tests.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
