@@ -54,24 +54,15 @@ const METRIC_DESCRIPTIONS: Record<MetricName, string> = {
 
 const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
   textBytes: "Bytes in a plan, including its protobuf types and expanded aliases",
-  depth: "Levels of nesting",
   targets: "Targets",
   scenarios: "Scenarios",
   steps: "Steps in one flow, including pauses and nested steps",
   requests: "Requests, calls and messages in all flows together",
   tags: "Tags of one step, including its scenario's",
-  tagValueLength: "Characters in the value of a tag",
   stages: "Stages in one scenario",
-  randomStringLength: "Characters that `randomString` gives",
-  valueLength: "Characters in the value of a variable that a step captures or sets",
   rows: "Rows of the tables that are written in the plan",
-  fields: "Columns in such a table",
-  fileFields: "Columns in a table from a file",
   files: "Files that travel with a plan",
-  protos: ".proto files",
   vus: "VUs of one scenario",
-  iterations: "`iterations` of one scenario",
-  ratePerSecond: "Iterations per second of one scenario",
   durationMs: "Length of a run, and of any duration",
 };
 
@@ -114,6 +105,16 @@ const REFERRALS: Record<string, string> = {
   warmUp: "The length of the [warm-up](../results.md#warm-up).",
   trace: "Gives requests a [`traceparent`](../results.md#traces).",
   proxy: "The URL of a [proxy](../protocols.md#proxies) for all requests.",
+  setup: "Steps that one agent runs [before the load](setup.md).",
+  teardown: "Steps that one agent runs [after the load](setup.md).",
+  vuSetup: "Steps that each VU runs [once, at its start](setup.md).",
+  renewEvery: "The interval of [renewals](setup.md#renewal), at least `1s`.",
+  renew: "The steps of a [renewal](setup.md#renewal). Default: those of `setup`.",
+  observe: "The target's [own Prometheus endpoint](targets.md#the-targets-metrics).",
+  protos: "The [.proto files](../protocols/grpc.md#types) of the plan's gRPC methods.",
+  localAddresses:
+    "The [source addresses](targets.md#source-addresses) of new connections. Default: the system chooses.",
+  data: "Maps a name to a [data table](data.md).",
   hosts: "[Replaces DNS](../protocols.md#host-names) for some names.",
   get: "The URL to request with GET, as a template: a path on the first target, or an absolute URL on any target.",
   "stages[].arrivals": "As `arrivals`, for this stage.",
@@ -149,6 +150,11 @@ function withoutConventions(type: string, description: string): [type: string, d
     .replace(type.includes("string") ? TEMPLATE : "", "")
     .replace(VALUES, "")
     .replace(BYTES, "")
+    .replace(
+      /With the field of a data table, .*/,
+      "It can [vary by row](targets.md#a-client-certificate-for-each-device).",
+    )
+    .replace(/Variable values are JSON-escaped .*/, "Variables are [escaped](variables.md#templates-and-variables).")
     .replace(/ (?:across|of) the whole swarm|, relative to the plan,?(?=[. ])| Default: `?false`?\.$/g, "")
     .replace(/^If true, (?!.*if false)(.)/, (_, first) => first.toUpperCase());
   return [shown, text];

@@ -20,7 +20,10 @@ const MAX_WAITING_LENGTH = 256 * 2 ** 20;
 export interface MessageSource {
   members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
   exchange(member: string, request: MailRequest): Promise<MailPage>;
-  /** Opens a stream on which messages to and from the member are pushed instead of polled. */
+  /**
+   * Opens a stream on which messages to and from the member are pushed instead of polled. Behind a proxy that forbids
+   * HTTP upgrades they are still polled, which takes longer.
+   */
   open(member: string, follower: string): Promise<Duplex>;
 }
 

@@ -73,7 +73,10 @@ export function deliveryOf(
   return { rows: Object.fromEntries(rows), series };
 }
 
-/** Returns the error bound of end-to-end latency. It is twice the largest clock error, since two clocks are used. */
+/**
+ * Returns the error bound of end-to-end latency. It is twice the largest clock error, since two clocks are used. Each
+ * error is measured against a neighbour, so the bound is strict only for agents that are at most two links apart.
+ */
 function errorBoundOf(readings: Readings): Series[] {
   const all = readings.tableOf(LEDGER_SERIES.clockError).all.map(({ value }) => (value as Gauge).max);
   const value = Math.ceil(2000 * Math.max(...all)) / 1000;

@@ -52,7 +52,7 @@ function documentOf(page: Page): XmlDocument | false {
   }
 }
 
-/** Parses XML. Documents that declare entities are rejected, because the parser would not expand them. */
+/** Parses XML, and fetches no DTD. A document that declares entities is rejected, as they would not be expanded. */
 function parse(body: string): Document {
   const text = withoutCdata(body);
   const markup = text.replace(UNPARSED, (part) => (part[1] === "?" ? "<" : ""));

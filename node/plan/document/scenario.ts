@@ -110,7 +110,7 @@ const ARRIVAL_VUS = {
   ),
   maxVUs: optional(
     integer(
-      "The maximum number of iterations in flight across the whole swarm. With zones, every load thread gets at least one if whole VUs cannot meet the weights, or a stage has its own limit. " +
+      "The maximum number of iterations in flight across the whole swarm. It can be exceeded if a stage has its own limit, or if it is too small to divide among the zones, because every load thread then gets at least one VU. " +
         "Default: as many as the agents can hold.",
       1,
       LIMITS.vus,

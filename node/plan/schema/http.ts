@@ -56,8 +56,8 @@ const ENTRIES = {
   ),
   streams: optional(
     integer(
-      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Without it, a " +
-        "rate that has no `maxVUs` shares connections once a load thread has 64. Default: `1`.",
+      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Default: `1`, or " +
+        "up to 100 once a load thread has 64 connections for an arrival rate without `maxVUs`.",
       1,
       MAX_STREAMS,
     ),
