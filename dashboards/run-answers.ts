@@ -23,15 +23,18 @@ import {
 const GRAPH_HEIGHT = 7;
 const RUN_INFO = `loadswarm_run_info{${F}}`;
 
-/**
- * If the range covers the whole run, its summary's count replaces the agents' sum, which lacks a killed agent's last
- * seconds.
- */
+/** Selects a total from the run's summary. */
+const final = (name: string, more = ""): string => ofLatestRepeat(`max_over_time(${name}{${F}${more}}[$__range])`, F);
+/** Has a result if the run began before the range, so that the totals of its summary do not apply. */
+const BEGAN_EARLIER = ofLatestRepeat(`${lastBefore(`${REQUESTS}{${F}}`)} > 0`, F, "[$__range]", BEFORE_RANGE);
+
+/** The summary's count comes first, because the agents' sum lacks a killed agent's last seconds. */
 function requests(more = ""): string {
-  const final = ofLatestRepeat(`max_over_time(loadswarm_swarm_final_requests{${F}${more}}[$__range])`, F);
-  const earlier = ofLatestRepeat(`${lastBefore(`${REQUESTS}{${F}}`)} > 0`, F, "[$__range]", BEFORE_RANGE);
-  return `(sum(max by(outcome) ${final}) unless on() ${earlier} or ${total(REQUESTS, more)})`;
+  const ofSummary = `sum(max by(outcome) ${final("loadswarm_swarm_final_requests", more)})`;
+  return `(${ofSummary} unless on() ${BEGAN_EARLIER} or ${total(REQUESTS, more)})`;
 }
+
+const CRASHES = `max(${growth("loadswarm_swarm_events_total", `event="lost"`)} and on(instance) max_over_time(${RUN_INFO}[$__range]))`;
 
 const percentile = (id: number, percent: number) =>
   number(
@@ -40,6 +43,14 @@ const percentile = (id: number, percent: number) =>
   );
 
 const dropped = `(${total(DROPPED)} or vector(0))`;
+
+/** No agent counts what a crashed one did not send, so only the summary knows it. Until then the tile shows no number. */
+const UNKNOWN = -1;
+const LOAD_SENT = [
+  `min${final("loadswarm_swarm_final_load_ratio")} unless on() ${BEGAN_EARLIER}`,
+  `vector(${UNKNOWN}) and on() ${CRASHES} > 0`,
+  `1 / (1 + ${dropped} / ${total(ITERATIONS)})`,
+].join(" or ");
 
 /**
  * A crashed agent's VUs stay visible for three pushes after others have taken them over. The shares then add up to more than 1,
@@ -55,7 +66,14 @@ export const LOAD_AND_LATENCY: Row = {
       {
         id: 30,
         title: "Planned load sent",
-        description: "Fraction of the iterations that started when they were due at an agent. The others were dropped.",
+        description:
+          "Fraction of the planned load that was neither dropped nor lost. After a crash, it is known only when the run has ended and the range covers all of it.",
+        mappings: [
+          {
+            type: MappingType.RangeToText,
+            options: { from: UNKNOWN, to: UNKNOWN, result: { text: "Agent lost", color: "orange" } },
+          },
+        ],
         unit: "percentunit",
         decimals: 2,
         colour: "red",
@@ -64,7 +82,7 @@ export const LOAD_AND_LATENCY: Row = {
           [0.999, "green"],
         ],
       },
-      `1 / (1 + ${dropped} / ${total(ITERATIONS)})`,
+      LOAD_SENT,
     ),
     number(
       {
@@ -133,7 +151,6 @@ export const LOAD_AND_LATENCY: Row = {
 };
 
 const fraction = (failures: string): string => `${failures} / on() group_left() (${perSecond(REQUESTS)} > 0)`;
-const CRASHES = growth("loadswarm_swarm_events_total", `event="lost"`);
 
 export const FAILURES_AND_AGENTS: Row = {
   title: "Failures and agents",
@@ -198,7 +215,7 @@ export const FAILURES_AND_AGENTS: Row = {
         unit: "locale",
         limits: [[1, "red"]],
       },
-      `max(${CRASHES} and on(instance) max_over_time(${RUN_INFO}[$__range])) or vector(0)`,
+      `${CRASHES} or vector(0)`,
     ),
     line(
       {

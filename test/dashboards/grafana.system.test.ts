@@ -227,6 +227,25 @@ describe("a dashboard that is opened as in Grafana", { skip }, () => {
     assert.equal(await (await open("run-overview", 52, 200)).stat("Requests"), "500");
   });
 
+  test("never shows that all load was sent after an agent has crashed", async () => {
+    await push("a", 0, 150, (atS) => [
+      ...runOf("r", 10 * Math.min(atS, 100)),
+      reading(S.events, Number(atS >= 50), "lost"),
+      ...(atS < 100 ? [] : [reading(R.finalLoad, 0.97, "r")]),
+    ]);
+    const sentIn = async (fromS, toS) => (await open("run-overview", fromS, toS)).stat("Planned load sent");
+    assert.deepEqual(
+      [
+        await sentIn(-60, 40),
+        await sentIn(-60, 80),
+        await sentIn(-60, 200),
+        await sentIn(22, 200),
+        await sentIn(62, 200),
+      ],
+      ["100.00%", "Agent lost", "97.00%", "Agent lost", "100.00%"],
+    );
+  });
+
   test("counts only the latest repeat of a run, also if the one before ended just before the range", async () => {
     const repeat = (startS) => (atS) => [
       ...runOf("r", atS - startS),

@@ -1,5 +1,5 @@
 // Exports the metrics that need results from the whole swarm. These are the state of the thresholds, the messages that
-// subscribers missed, the durations of all requests, the final request count and, in large swarms, requests by name.
+// subscribers missed, the durations of all requests, the final totals and, in large swarms, requests by name.
 // For each run, only one agent exports these metrics. That agent, the reporter, is the first member in hash order.
 
 import { durationsOf } from "../../core/aggregation/metrics.ts";
@@ -25,7 +25,16 @@ export const MERGED_ABOVE_MEMBERS = 10;
 
 export type SwarmResults = Pick<
   Summary,
-  "state" | "requests" | "thresholds" | "steps" | "endpoints" | "delivery" | "metrics" | "tablesAtSeconds"
+  | "state"
+  | "requests"
+  | "thresholds"
+  | "steps"
+  | "endpoints"
+  | "delivery"
+  | "metrics"
+  | "tablesAtSeconds"
+  | "iterations"
+  | "vuTime"
 >;
 
 type Summarise = (run: string, tablesAtSeconds?: number) => Promise<SwarmResults>;
@@ -150,9 +159,13 @@ function addDurations(cached: CachedResults, all: SketchData | undefined): void 
   cached.durations = mergeSketch(cached.durations, added);
 }
 
-/** Exports the summary's request count. Per-agent counters can differ from it if an agent was killed mid-run. */
-function finalReadings(run: string, { requests: { total, failed } }: SwarmResults, startMs: number): Reading[] {
+/** Exports the summary's totals. The agents' counters lack a killed agent's last seconds, and the load that it owed. */
+function finalReadings(run: string, { requests, iterations, vuTime }: SwarmResults, startMs: number): Reading[] {
+  const { total, failed } = requests;
+  const ofIterations = iterations.scheduled > 0 ? iterations.started / iterations.scheduled : 1;
+  const ofVuTime = vuTime?.plannedSeconds ? 1 - vuTime.lostSeconds / vuTime.plannedSeconds : 1;
   return [
+    { meter: M.finalLoad, labels: [run], value: Math.min(ofIterations, ofVuTime), startMs },
     { meter: M.finalRequests, labels: [run, "ok"], value: total - failed, startMs },
     { meter: M.finalRequests, labels: [run, "fail"], value: failed, startMs },
   ];

@@ -152,6 +152,11 @@ export const RUN_METERS = {
     RUN,
     "Duration of the requests of the whole swarm, reported by one agent for as long as it is the run's reporter; aggregate with sum",
   ),
+  finalLoad: gauge(
+    "swarm_final_load_ratio",
+    RUN,
+    "Fraction of its planned iterations or VU time that an ended run has sent, reported by one agent; aggregate with min",
+  ),
   finalRequests: gauge(
     "swarm_final_requests",
     [...RUN, "outcome"],

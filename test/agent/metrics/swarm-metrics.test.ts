@@ -24,7 +24,8 @@ function agent(self, { thresholds = [], series = [], methods } = {}) {
   async function push(count, members, state = "running") {
     const all = [{ count, failed: 1, duration: sketchOf(new Array(count).fill(5)) }];
     const steps = { pay: { requests: count, failed: 1, duration: { count: 0 }, methods } };
-    summary = { state, thresholds, steps, requests: requestsOf({ readings: { requests: { all } } }, 1) };
+    const load = { iterations: { scheduled: 100, started: 98 }, vuTime: { plannedSeconds: 100, lostSeconds: 1 } };
+    summary = { ...load, state, thresholds, steps, requests: requestsOf({ readings: { requests: { all } } }, 1) };
     const assignment = { run: "r", plan: { thresholds, scenarios: [] }, startAtMs: 0 };
     const read = () => metrics.read([{ assignment, series, hasEnded: state !== "running" }], members, nowMs);
     nowMs += 5000;
@@ -65,6 +66,7 @@ it("a later reporter does not export durations again, and exports the summary's 
   assert.deepEqual((await push(20, survivors))(M.finalRequests), []);
   const valuesOf = await push(25, survivors, "finished");
   assert.deepEqual([M.mergedRequestDuration, M.finalRequests, M.swarmRequests].map(valuesOf), [[5], [24, 1], [24, 1]]);
+  assert.deepEqual(valuesOf(M.finalLoad), [0.98]);
 });
 
 it("a run with many series is gathered less often, unless it has thresholds", async () => {
