@@ -22,7 +22,7 @@ export function outageText(outage: Outage, summary: Summary): string {
   const names = firstNames((outage.endpoints ?? []).map(onOneLine), MAX_NAMES);
   const end = outage.ongoing && hasEnded(summary) ? ", until the end" : "";
   const asked = outage.total && names !== "" ? `; all requests of that time went to ${names}` : "";
-  return `${sentence(outage, summary, outage.total ? "" : names)} into the run${end}${asked}`;
+  return `${sentence(outage, summary, outage.total ? "" : names)}, starting ${time(outage.atSeconds)} into the run${end}${asked}`;
 }
 
 /** Returns the text for a line with little room. An endpoint's path stands for its URL. */
@@ -30,10 +30,21 @@ export function outageBrief(outage: Outage, summary: Summary, nameColumns = MIN_
   const { endpoints = [], total } = outage;
   const path = (name: string): string => clipped(printable(name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")), nameColumns);
   const name = endpoints.length > 1 ? counted(endpoints.length, "endpoint") : path(endpoints[0] ?? "");
-  return total ? sentence(outage, summary, "") + (name && ` (waiting for ${name})`) : sentence(outage, summary, name);
+  const waiting = total && name !== "" ? ` (waiting for ${name})` : "";
+  return sentence(outage, summary, total ? "" : name) + startText(outage) + waiting;
 }
 
-function sentence({ atSeconds, seconds, ongoing }: Outage, summary: Summary, names: string): string {
+/** Leaves the outage's start out of a headline, to make room for another reason. */
+export function withoutOutageStart(headline: string, summary: Summary): string {
+  const outage = mainOutage(summary);
+  return outage === undefined ? headline : headline.replace(startText(outage), "");
+}
+
+function startText({ atSeconds }: Outage): string {
+  return `, starting at ${time(atSeconds)}`;
+}
+
+function sentence({ seconds, ongoing }: Outage, summary: Summary, names: string): string {
   const verb = ongoing && !hasEnded(summary) ? "has not answered" : "did not answer";
-  return `the target ${verb}${names && ` ${names}`} for ${time(seconds)} from ${time(atSeconds)}`;
+  return `the target ${verb}${names && ` ${names}`} for ${time(seconds)}`;
 }

@@ -61,9 +61,16 @@ async function check(test, name = "") {
   const firstS = summary.series.find(({ requests }) => requests > 0).t;
   assert.ok(Math.abs(atSeconds - firstS - AFTER_MS / 1000) < SLACK_S + 1, `from ${atSeconds} s`);
   assert.equal(total, name === "");
-  const times = `${name} for \\d+s from \\d+s`;
-  assert.match(output, new RegExp(`^running [^;]*  the target (has not answered|did not answer)${times}`, "m"));
+  const times = `${name} for \\d+s`;
+  assert.match(
+    output,
+    new RegExp(`^running [^;]*  the target (has not answered|did not answer)${times}, starting at \\d+s`, "m"),
+  );
   assert.match(output, new RegExp(`^PASSED: the target did not answer${times}`, "m"));
+  assert.match(
+    output.replace(/\s+/g, " "),
+    new RegExp(`outage: the target did not answer${times}, starting \\d+s into the run`),
+  );
   assert.match(page, /<rect class="band purple"/);
 }
 

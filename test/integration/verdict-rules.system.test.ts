@@ -106,7 +106,7 @@ const ROWS = {
     usual: ["k6"],
     test: { path: "hung", seconds: 7 },
     all: [0, /^INCOMPLETE: the target did not answer/],
-    Locust: [1, /^FAILED: the target did not answer for \d+s from [01]s/],
+    Locust: [1, /^FAILED: the target did not answer for \d+s(, starting at [01]s|;)/],
   },
   "a target that hangs for a run too short to call it a timeout": {
     usual: ["plan"],

@@ -104,7 +104,10 @@ async function check(t, kind, flags) {
   const summary = JSON.parse(readFileSync(file, "utf8"));
   const { warmUp, requests, metrics, series, failures, thresholds, outcome } = summary;
   // A stall of the machine can cost load, but that is the only reason for which the run may not pass.
-  assert.ok(code === 0 || (code === 111 && /generator|short of CPU/.test(outcome.reasons[0])), stdout + stderr);
+  assert.ok(
+    code === 0 || (code === 111 && /generator|were (dropped or )?lost/.test(outcome.reasons[0])),
+    stdout + stderr,
+  );
   assert.deepEqual([warmUp.seconds, warmUp.failed, requests.failed, failures], [3, counts.cold, 0, []]);
   assert.deepEqual(
     thresholds.filter(({ ok, noData }) => !ok || noData),

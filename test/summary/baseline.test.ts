@@ -51,7 +51,10 @@ test("a run that is far worse, and that only wide noise excuses, gives 111 and s
   const [earlier, slow] = [[1, 1.3, 0.8, 1.15, 0.9].map((level) => run({ level })), run({ level: 1.6 })];
   const { outcome } = withOutcome({ ...slow, baseline: judge(slow, earlier, 10) });
   assert.equal(outcome.exitCode, 111);
-  assert.match(outcome.reasons[0], /went from .* \(\+5\d.*but the runs are so noisy that \d+.*% may be chance/);
+  assert.match(
+    outcome.reasons[0],
+    /went from .* \(\+5\d.*but the runs are so noisy that a change of up to \d+.*% may be chance/,
+  );
 });
 
 test("checks, the script's own metrics, transactions and protocols without requests are judged", () => {
@@ -141,7 +144,7 @@ test("runs with another load or an overloaded generator are left out, and named"
   const { runs, notes } = judge(run(), earlier, 10);
   assert.deepEqual(runs, ["r3", "r4", "r5", "r6", "r7"]);
   assert.deepEqual(notes, [
-    "run r1 was left out, because it had another load",
+    "run r1 was left out, because it had a different load",
     "run r2 was left out, because it had an overloaded generator",
   ]);
   for (const summary of [{ ...run({ slower: 2 }), ...OVERLOADED }, run({ rate: 20 })]) {

@@ -171,8 +171,8 @@ for (const [name, change, code] of CASES) {
 
 test("the reason names the causes of lost load, and the agent that refused a target", () => {
   const why = (change: Partial<Summary>) => whyRateNotMet(fullSummary({ ...GOOD, ...change }))!;
-  assert.match(why({ vuTime: { plannedSeconds: 250, lostSeconds: 180 } }), /^180 of 250 VU-seconds .* no quorum/);
-  assert.match(why({ iterations: { ...dropped({}), lost: 100 } }), /^100 of 1000 iterations .* no quorum/);
+  assert.match(why({ vuTime: { plannedSeconds: 250, lostSeconds: 180 } }), /^180 of 250 VU-seconds .* 1 agent crashed/);
+  assert.match(why({ iterations: { ...dropped({}), lost: 100 } }), /^100 of 1000 iterations .* 1 agent crashed/);
   assert.match(
     why({ refusals: REFUSALS }),
     /^agent agent-2 refused the target http:..shop.test: .*--allow-target, .*allowTargets\)$/,

@@ -61,7 +61,7 @@ test("a return to the old level after one faster run passes, and is reported", (
   night(run({ level: 0.8 }));
   const { result, notes } = night(run()).baseline;
   assert.equal(result, "passed");
-  assert.match(notes.join(), /^since the last run, .*\(\+2\d.*the runs before the last were as slow/);
+  assert.match(notes.join(), /^since the last run, .*\(\+2\d.*older runs were just as slow/);
   assert.deepEqual(night(run()).baseline.notes, []);
 });
 

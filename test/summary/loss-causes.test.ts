@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { emptySummary } from "../../node/cli/follow/last-known.ts";
-import { verdictOf } from "../../node/summary/judging/verdict.ts";
+import { bannerOf, verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 
 const [AGENTS, RATE] = [30, 3000];
 const names = (count) => Array.from({ length: count }, (_, i) => `a${i}`);
@@ -95,6 +95,16 @@ it("arrivals that running agents dropped are not blamed on killed ones", () => {
   );
   assert.equal(headline, "5 agents short of CPU, so 6.25% of the load was not sent");
   assert.doesNotMatch(reasons.join(), /crashed/);
+});
+
+it("a page names a lost agent in its headline, also if the run was stored with other wording", () => {
+  const today = withOutcome(run(takeover, killed));
+  const stored = { ...today, outcome: { ...today.outcome, reasons: ["iterations were lost by the generator"] } };
+  for (const summary of [today, stored]) {
+    const { headline, reasons } = bannerOf(summary);
+    assert.match(headline, /^\d+ agents? lost, so [\d.]+% of the load was not sent$/);
+    assert.match(reasons.join(), /because \d+ agents? crashed or lost contact with the swarm; see the agents' logs$/);
+  }
 });
 
 it("names --late-limit only if most of the missing load was late", () => {

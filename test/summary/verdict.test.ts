@@ -123,10 +123,11 @@ for (const [summary, code, line] of CASES)
       assert.deepEqual([lines[0], lines.at(-1)], [line, line]);
     }
     assert.ok(markdown(summary).split("\n")[0].endsWith(`${word}: \`${headline}\``));
-    // A page has room for the whole reasons, and gives each of them once.
+    // A page has the same headline, and gives each whole reason once.
     const [, banner] = /<main>\n<div class="verdict \w+">(.*?)<\/div>/s.exec(summaryPage(summary));
     const said = banner.replace("</p>", "\n").replace(/<.*?>/g, "").replaceAll("&lt;", "<").trim();
-    assert.equal(said, word === "PASSED" ? line : `${word}: ${outcome.reasons.join("\n")}`);
+    assert.equal(said.split("\n")[0], line);
+    for (const reason of outcome.reasons) assert.equal(said.split(reason).length, 2, reason);
     for (const report of [summaryText(summary), markdown(summary), summaryPage(summary)])
       assert.match(report, /http:\/\/shop\.test[^]*ramping-arrival-rate[^]*2026-03-01 12:00:00 UTC/);
   });
@@ -275,24 +276,26 @@ test("the result names a silent target before the load that full agents dropped,
 test("a target that filled the agents is named first, even if it recovered before any timeout", () => {
   const full = healthy({ iterations: { ...counts(0), scheduled: 1000, dropped: { no_connection: 500 } } });
   const { reasons } = verdictOf({ ...full, outages: [OUTAGE] });
-  assert.equal(reasons[0], "the target did not answer for 15s from 4s into the run; check its logs for that time");
-  assert.match(reasons[1], /requests that wait for the target use these up$/);
+  assert.equal(reasons[0], "the target did not answer for 15s, starting 4s into the run; check its logs for that time");
+  assert.match(reasons[1], /requests that were waiting for the target pushed them to that limit$/);
   assert.doesNotMatch(verdictOf(full).reasons.join(), /target/);
 });
 
 test("an outage leads every verdict and changes no exit code", () => {
   const down = healthy({ outages: [{ ...OUTAGE, atSeconds: 0, seconds: 3 }, OUTAGE] });
-  const headline = "the target did not answer for 15s from 4s";
+  const headline = "the target did not answer for 15s, starting at 4s";
   assert.equal(exitCode(down), 0);
   assert.equal(verdictOf(down).headline, `${headline}; 2 thresholds held`);
   assert.equal(verdictOf(down).tone, "warn");
   const failing = { ...down, thresholds: [], requests: requests(9) };
-  assert.equal(verdictOf(failing).headline, `${headline}; 9 of 500 requests failed`);
+  assert.equal(verdictOf(failing).headline, "the target did not answer for 15s; 9 of 500 requests failed");
   assert.equal(exitCode({ ...down, thresholds: [SLOW] }), 99);
   assert.equal(verdictOf({ ...down, thresholds: [SLOW] }).headline, `${headline}; 1 threshold crossed`);
+  const late = healthy({ outages: [{ ...OUTAGE, atSeconds: 140 }], thresholds: [SLOW] });
+  assert.equal(verdictOf(late).headline, "the target did not answer for 15s; 1 threshold crossed");
   const ofTool = withOutcome(healthy({ outages: [OUTAGE] }), 1, ["Locust's reason"]);
   assert.deepEqual(ofTool.outcome.reasons, [
-    `${headline} into the run; check its logs for that time`,
+    "the target did not answer for 15s, starting 4s into the run; check its logs for that time",
     "Locust's reason",
   ]);
 });

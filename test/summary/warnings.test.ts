@@ -37,7 +37,7 @@ const inScenarios = (fields: object) => ({
 });
 
 const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegExp][] = [
-  ["lost VU time", LOST_VUS, 111, /15 of 40 VU-seconds \(37\.50%\) were lost .* no quorum/],
+  ["lost VU time", LOST_VUS, 111, /15 of 40 VU-seconds \(37\.50%\) were lost, because 1 agent crashed/],
   [
     "a refusal",
     { refusals: [{ agent: "b", target: "http://x" }] },
@@ -50,13 +50,13 @@ const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegEx
     "a limit of the plan",
     { iterations: { ...FULL.iterations, dropped: { max_vus: 9000 } } },
     0,
-    /9000 of 45000 .* max_vus/,
+    /9000 of 45000 .* all VUs were busy/,
   ],
   [
     "too few VUs for more agents",
     { ...inScenarios({ maxVUs: 1 }), generator: { verdict: "bottleneck" } },
     111,
-    /more agents cannot help; raise maxVUs/,
+    /too few VUs to use more agents; raise maxVUs/,
   ],
   [
     "too few VUs in the one scenario that is behind",
@@ -68,10 +68,10 @@ const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegEx
       generator: { verdict: "bottleneck" },
     },
     111,
-    /more agents cannot help; raise maxVUs/,
+    /too few VUs to use more agents; raise maxVUs/,
   ],
-  ["blocked requests", errors("blocked", 30_000), 0, /30000 of 89778 requests .* blocked/],
-  ["many idle closes", errors("idle_close", 9000), 0, /9000 of 89778 requests .* idle_close/],
+  ["blocked requests", errors("blocked", 30_000), 0, /30000 of 89778 requests .*blocked\S+ in the list/],
+  ["many idle closes", errors("idle_close", 9000), 0, /9000 of 89778 requests .*idle_close\S+ in the list/],
   ["exhausted ports", errors("generator", 30_000), 111, /30000 of 89778 requests .* ran out of ports/],
   ["load lost before a stop", { ...LOST_VUS, state: "stopped" }, 105, /15 of 40 VU-seconds/],
 ];
@@ -174,5 +174,5 @@ test("every output shows repeated requests, and a script's failures outside http
 test("numbers that a script never got are a warning, although the rate was met", () => {
   const summary = passing(inScenarios({ unusedNumbers: 30 }));
   assert.deepEqual([exitCode(summary), isGreen(summary), claimsRate(summary)], [0, false, true]);
-  assert.match(warningsOf(summary).at(-1).text, /iterationInTest, up to 30 were never used/);
+  assert.match(warningsOf(summary).at(-1).text, /skipped up to 30 values of iterationInTest/);
 });

@@ -124,7 +124,7 @@ async function namedRuns(names: readonly string[], options: BaselineOptions): Pr
   const problems = all.map((one) => {
     const scenarios = Object.values(one.scenarios);
     if (planned === undefined || areSameScenarios(scenarioLoadsOf(one), planned)) return whySpoiled(one);
-    return `had another load (${scenarios.map(({ load, executor }) => load ?? executor).join("; ")})`;
+    return `had a different load (${scenarios.map(({ load, executor }) => load ?? executor).join("; ")})`;
   });
   return admitted(names, all, problems);
 }

@@ -18,7 +18,7 @@ const MIN_SECONDS_BEHIND = 2;
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_vus", "all VUs are busy, so iterations are dropped; raise maxVUs"],
   ["vus_elsewhere", "the free VUs are on other agents, so iterations are dropped; raise maxVUs or use fewer agents"],
-  ["no_connection", "the agents hold all the requests that they can, so iterations are dropped; see the run's log"],
+  ["no_connection", "the agents are at a resource limit, so iterations are dropped; the run's log says which"],
 ]);
 
 export class LiveShortfall {

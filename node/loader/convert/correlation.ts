@@ -285,7 +285,7 @@ export class Correlation {
       const keys = this.#keys.get(source.exchange)?.slice(0, MAX_SHOWN_KEYS).join(" and ");
       if (exchange.isWrite && keys)
         exchange.doubts.add(
-          `${shown()} comes from entry ${source.exchange.number}, which sends ${keys} every time, so the target may return the existing object`,
+          `${shown()} comes from entry ${source.exchange.number}, which sends ${keys} every time and so may get an existing object instead of a new one`,
         );
     } else if (exchange.isWrite && (name === "" || looksLikeId(sent) || looksLikeId(source.given)))
       exchange.doubts.add(

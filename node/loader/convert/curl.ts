@@ -32,7 +32,8 @@ export function convertCurlText(text: string, file: string): Conversion {
     return convertCurl(splitCommands(text), file);
   } catch (error) {
     if (!(error instanceof ShellError)) throw error;
-    const hint = "Paste the command unchanged, or let your shell read it: loadswarm convert curl URL …";
+    const hint =
+      "Correct that in the file, or give the command as arguments so that your shell reads it: loadswarm convert curl URL …";
     throw refusal(`${file}:${error.line} ${error.message}`, hint);
   }
 }
@@ -192,8 +193,8 @@ class Call {
     const globs = !this.#has("globoff");
     if (globs && /(?<!\\)(?:\{[^{}]*,[^{}]*\}|\[\w+-\w+(?::\d+)?\])/.test(written))
       throw refusal(
-        `${this.#place}the URL stands for several URLs`,
-        "Convert one of them, and add a loop to the plan.",
+        `${this.#place}the URL has a list in {} or a range in [], which curl expands to several URLs`,
+        "Convert one of them, and add a loop to the plan. If the brackets are part of the URL, add --globoff.",
       );
     const text = globs ? written.replace(/\\([[\]{}])/g, "$1") : written;
     const url = URL.parse(/^[a-z][a-z\d+.-]*:\/\//i.test(text) ? text : `http://${text}`);

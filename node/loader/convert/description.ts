@@ -74,7 +74,7 @@ export async function readDescription(text: string, source: string, shown: strin
   if (unfollowed.size > 0) {
     const places = [...unfollowed].slice(0, MAX_LISTED).join(", ");
     notes.push(
-      `$ref links that lead nowhere, to another host or out of the folder were not followed: ${unfollowed.size}, as at ${places}; their steps may lack values, so correct the links or bundle the description into one file`,
+      `could not follow ${unfollowed.size} of the $ref links (see ${places}), so steps may lack values; such a link is broken, or leads to another host or out of the folder; correct it, or bundle the description into one file`,
     );
   }
   return description;

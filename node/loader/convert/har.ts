@@ -183,7 +183,7 @@ function ownershipNotes(entries: readonly Entry[]): string[] {
   const noteOf = ({ request, response, url, doubts, isWrite, isOwn }: Entry): string | null => {
     const step = `${request.method} ${routeOf(url!)}`;
     if (doubts.size > 0)
-      return `${step} may ${isWrite ? "change" : "read"} existing data: ${listedDoubts(doubts)}; ${isWrite ? REMOVE : "check that it still exists when you run the plan"}`;
+      return `${step} ${isWrite ? "may change existing data" : "may depend on existing data"}: ${listedDoubts(doubts)}; ${isWrite ? REMOVE : "check that this data still exists when you run the plan"}`;
     // Some frameworks answer every POST with 201.
     const creates = request.method === "POST" && response.status === 201 && createdBy(routeOf(url!)) !== null;
     return isWrite && !isOwn && !creates
@@ -212,7 +212,7 @@ function correlationNotes(entries: readonly Entry[], { unexplained }: Correlatio
   if (all.length === 0) return notes;
   return [
     ...notes,
-    `no response gave these values, which look like credentials or ids and stay as recorded: ${firstNames(all, 2 * MAX_LISTED)}; ` +
+    `these values look like credentials or ids, but stay as recorded because no response has them: ${firstNames(all, 2 * MAX_LISTED)}; ` +
       "they may expire, so replace each with a capture from an earlier response, or with {{ secret.NAME }}, before you share the plan",
   ];
 }

@@ -57,7 +57,7 @@ export async function convertOpenApi(
   if (options.includesWrites)
     notes.push(
       writes.length === 0
-        ? "the plan makes no write, because none is known to be safe"
+        ? "the plan has no step that changes data, because none is known to be safe; add those that you want by hand"
         : `each iteration makes these writes: ${writes.join(", ")}; run the plan only against a test system`,
     );
   if (flow.steps.some(({ credentials }) => "authorization" in mapOrEmpty(credentials["headers"])))

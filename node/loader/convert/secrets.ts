@@ -149,19 +149,19 @@ export class Secrets {
   #encodedSecret({ value }: Span, written: string, before: string, { shown }: Place): string {
     const { name, isPassword } = this.#credentials.get(value)!;
     const what = isPassword ? "password" : name;
-    const where = before === "" ? "from the start of" : `after '${before.slice(-LEAD_CHARS)}' in`;
-    const why = `they hold the ${what} in an encoding that a plan cannot write`;
+    const where = before === "" ? "at the start of" : `after '${before.slice(-LEAD_CHARS)}' in`;
+    const why = `they are an encoded form of the ${what} that the plan cannot compute`;
     return this.#use(
       written,
       `${what} encoded`,
-      `the ${written.length} characters ${where} ${shown}, exactly as they are written there, because ${why}`,
+      `the ${written.length} characters ${where} ${shown}, copied exactly; ${why}`,
     );
   }
 
   /** Returns what the user must know about the secrets of the finished `plan`, and lists them in its last comment. */
   finish(plan: object): string[] {
     const used = [...this.#used.values()];
-    const contents = used.map(({ name, content }) => `the secret ${name} must hold ${content}`);
+    const contents = used.map(({ name, content }) => `the secret "${name}" must hold ${content}`);
     if (used.length > 0) commented(plan, ...contents.map((text) => `T${text.slice(1)}.`));
     const notes = [...secretsNote(used.map(({ name }) => name)), ...contents.slice(0, MAX_LISTED)];
     if (used.length > MAX_LISTED) notes.push("the comment at the plan's end says what the other secrets must hold");
@@ -179,7 +179,7 @@ export class Secrets {
     );
     for (const text of left.slice(0, MAX_LISTED))
       notes.push(
-        `a credential is still in "${this.masked(text).slice(0, 80)}", where a plan allows no secret; remove it before you share the plan`,
+        `the plan still has a credential in plain text, in "${this.masked(text).slice(0, 80)}", because a secret cannot be used there; remove it before you share the plan`,
       );
     return notes;
   }

@@ -196,7 +196,7 @@ function notesOnNoise(judged: readonly Compared[], doubt: Regression | undefined
     return [`${changeText(doubt)}, but the runs have too few requests to be sure; make them longer`];
   if (doubt)
     return [
-      `${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise)} may be chance; repeat the run, if possible on a quieter machine`,
+      `${changeText(doubt)}, but the runs are so noisy that a change of up to ${sizeText(doubt.noise)} may be chance; repeat the run, if possible on a quieter machine`,
     ];
   const noise = judged.find(({ key }) => key === MEDIAN)?.change.noise ?? 0;
   if (noise <= limit) return [];
@@ -215,7 +215,7 @@ function notesOnReturn(judged: readonly Compared[], limit: number): string[] {
   const [lost] = listed(returns.filter((one) => sizeOf(one) > limit));
   if (lost === undefined) return [];
   return [
-    `since the last run, ${changeText(lost)}; that passes, because the runs before the last were as slow; if the last run had a real improvement, it is gone`,
+    `since the last run, ${changeText(lost)}; this passes, because older runs were just as slow; if you expected the last run's improvement to stay, check what has changed since`,
   ];
 }
 
@@ -224,7 +224,7 @@ function notesOnSteps(summary: Summary, changes: readonly Change[]): string[] {
   const left = Object.keys(endpointsOf(summary)).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
   if (left.length === 0) return [];
   return [
-    `the times of ${counted(left.length, "step")}, such as ${left[0]}, are new or too few to compare; a slowdown there passes until this run and its baselines have enough requests`,
+    `${counted(left.length, "step")} (${left[0]}${left.length > 1 ? " and others" : ""}) could not be compared, so a slowdown there would pass; this run or its baselines have too few such requests`,
   ];
 }
 

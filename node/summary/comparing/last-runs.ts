@@ -17,7 +17,7 @@ type Role = "baseline" | "unjudged" | "narrow" | "rejected" | "unusable";
 const KEPT: Readonly<Record<Role, number>> = { baseline: 20, unjudged: 20, narrow: 5, rejected: 5, unusable: 5 };
 
 const NO_BASELINE_LEFT =
-  "the test's last run did not pass its baselines, and those are no longer stored; choose a new baseline with `loadswarm accept RUN`";
+  "the last run of this test did not pass the comparison, and the older runs that did are no longer stored; choose a new baseline with `loadswarm accept RUN`";
 
 function roleOf(summary: Summary): Role {
   const result = summary.baseline?.result;
@@ -50,7 +50,7 @@ export class LastRuns {
   add(one: Summary): boolean {
     const isSame = isSameTest(one, this.#summary);
     if (!isSame || !isSameLoad(one, this.#summary)) {
-      const why = isSame ? "had another load" : "is of another test with the same name";
+      const why = isSame ? "had a different load" : "is of another test with the same name";
       this.#note ??= `run ${one.run} was left out, because it ${why}`;
       return true;
     }

@@ -168,5 +168,5 @@ export function hasMeasuredNothing(summary: Summary): boolean {
 
 /** Says why a run cannot be compared with `reference`, or returns null if it can. */
 export function whyUnlike(summary: Summary, reference: Summary): string | null {
-  return whySpoiled(summary) ?? (isSameLoad(summary, reference) ? null : "had another load");
+  return whySpoiled(summary) ?? (isSameLoad(summary, reference) ? null : "had a different load");
 }

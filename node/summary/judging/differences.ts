@@ -35,22 +35,28 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
       ...(fixed!.length > 0 ? [`name ${listed(fixed!)} by a relative path, and send it with --include`] : []),
     ];
     const brief = `the agents lack ${listed(names)}`;
-    return { brief, text: `${brief}, which the test looked for and this machine has; ${hints.join("; ")}` };
+    return {
+      brief,
+      text: `the test looked for ${listed(names)}, which this machine has but the agents lack; ${hints.join("; ")}`,
+    };
   },
   variable(names) {
     const brief = `the agents lack the variable ${listed(names)}`;
-    return { brief, text: `${brief}, which the test read and your shell has; add ${flags("--include-env", names)}` };
+    return {
+      brief,
+      text: `the test read the variable ${listed(names)}, which your shell has but the agents lack; add ${flags("--include-env", names)}`,
+    };
   },
   import(names) {
     const brief = `the agents cannot import ${listed(names)}`;
-    const hint = `a package in pure Python is sent to them if it is installed in a virtual environment, and a compiled one needs an image: ${BUILD_PYTHON_IMAGE}`;
+    const hint = `if it is pure Python, install it in a virtual environment, and it is sent to them; if it is compiled, build an image with it: ${BUILD_PYTHON_IMAGE}`;
     return { brief, text: `the agents cannot import ${printable(names.join(", "))}, which your Python has; ${hint}` };
   },
   "shared file": (names) => ({
     brief: `each agent has its own ${listed(names)}`,
     text:
-      `one agent wrote ${listed(names)} and another read it, but each has a copy of its own; write it before the ` +
-      "load, run the test on one agent, or add --per-process-locks if each agent may have its own files",
+      `one agent wrote ${listed(names)} and another read it, but agents do not share files; write it before the ` +
+      "load starts, or run the test on one agent; to accept a copy for each agent, add --per-process-locks",
   }),
   target: (names) => ({
     brief: `the agents could not reach ${listed(names)}`,

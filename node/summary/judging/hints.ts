@@ -154,7 +154,8 @@ const BY_KIND: Readonly<Record<string, string>> = {
     "If it closes connections after a response without announcing that, set `http: { close: close }` in a plan, or " +
     "`noConnectionReuse` in a script.",
   capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
-  unknown: "Agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
+  unknown:
+    "The cause is not known, because agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
   exception: "An exception ends its iteration only. Run one iteration with `loadswarm debug` to see what led to it.",
   data_exhausted: "A table with `order: unique` gives each row once. Add rows, shorten the run or use another order.",
   repeated: "As k6 does, the script sent the request again. Check the target's keep-alive timeout, and for restarts.",

@@ -6,7 +6,7 @@ import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
 import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
-import { duration, percent, trim } from "../format.ts";
+import { counted, duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
 import { starvation } from "./own-delay.ts";
@@ -30,10 +30,10 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 const MAX_CAUSE_COLUMNS = 22;
 
 /** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
-const LATE_LIMIT_ADVICE = "if it only stalled briefly, raise --late-limit so that iterations may start later";
+const LATE_LIMIT_ADVICE = "only stalled briefly, raise --late-limit so that iterations may start later";
 
-const LOST_CAUSES =
-  "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
+const UNKNOWN_CAUSE =
+  "the cause is not known; an agent may have crashed, been cut off from the swarm, or run a release too old for the plan";
 
 const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
 
@@ -55,12 +55,19 @@ function shed(summary: Summary, fraction: number, text: string): Reason[] {
     return [
       { text: `${text}; raise that limit, or use more agents`, brief: `agents were at a limit, so ${share}`, fraction },
     ];
-  return [{ text: `${text}; requests that wait for the target use these up`, brief: share, fraction }];
+  return [
+    { text: `${text}; requests that were waiting for the target pushed them to that limit`, brief: share, fraction },
+  ];
 }
 
-/** Describes the main cause of lost load. If that is lost agents or is unknown, the text `usual` is used instead. */
-function explained(cause: LossCause | null, usual: string): string {
-  return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
+/** Returns the end of a sentence about lost load, which gives its main cause and what to do. */
+function explained({ kind, isSole }: LossCause, { agents }: Summary): string {
+  const why = {
+    agents: `${counted(agents.lost, "agent")} crashed or lost contact with the swarm; see the agents' logs`,
+    quorum: "the agents had no quorum (they could not reach a majority of the swarm); see their logs",
+    cpu: "agents were short of CPU; give them more CPU",
+  }[kind];
+  return `${isSole ? "because" : "mainly because"} ${why}`;
 }
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
@@ -164,23 +171,32 @@ function missedIterations(summary: Summary): Reason[] {
   const isBottleneck =
     generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
   if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
-  const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
+  const share = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)})`;
+  const reason = `${share} were dropped or lost by the generator`;
   if (refusals?.length) return unsent(missed / scheduled, reason);
   if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
     return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
   if (2 * (iterations.dropped["no_connection"] ?? 0) > missed)
-    return shed(summary, missed / scheduled, `${reason}: agents were ${AT_LIMIT} (the run's log says which)`);
+    return shed(
+      summary,
+      missed / scheduled,
+      `${share} were dropped or lost, because agents were ${AT_LIMIT} (the run's log says which)`,
+    );
   const cause = mainCause(summary, {
     dropped,
     lost,
     loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
   });
   const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
-  const advice = isMostlyLate ? `; it could not start them in time, so give it more CPU; ${LATE_LIMIT_ADVICE}` : "";
-  if (lost <= dropped && cause === null)
-    return unsent(missed / scheduled, reason + (advice || "; see the agents' logs"));
-  const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
-  return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);
+  if (cause !== null) {
+    const text = `${share} were dropped or lost, ${explained(cause, summary)}`;
+    return unsent(missed / scheduled, isMostlyLate ? `${text}; if the generator ${LATE_LIMIT_ADVICE}` : text, cause);
+  }
+  const advice = isMostlyLate
+    ? `; it could not start them in time, so give it more CPU; if it ${LATE_LIMIT_ADVICE}`
+    : "";
+  const unknown = lost > dropped ? `; ${UNKNOWN_CAUSE}` : "";
+  return unsent(missed / scheduled, reason + (advice || `${unknown}; see the agents' logs`));
 }
 
 function lostVuTime(summary: Summary): Reason[] {
@@ -201,7 +217,6 @@ function lostVuTime(summary: Summary): Reason[] {
   // A VU waits when a `unique` data table has no row left, so that table is the likely cause, and not the agents.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
-  const causes = followsK6(summary) ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
   if (refusals?.length) return unsent(fraction, reason);
   const cause = mainCause(summary, {
     dropped: 0,
@@ -215,8 +230,12 @@ function lostVuTime(summary: Summary): Reason[] {
       fraction,
       `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (the run's log says which)`,
     );
-  const usual = `lost VU time belonged to ${causes}${cause === null ? `, or to agents ${AT_LIMIT}` : ""}`;
-  return unsent(fraction, `${reason}; ${explained(cause, usual)}`, cause);
+  if (cause !== null) return unsent(fraction, `${share} were lost, ${explained(cause, summary)}`, cause);
+  const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
+  return unsent(
+    fraction,
+    `${reason}; ${UNKNOWN_CAUSE}; agents may also have been ${AT_LIMIT}${blocked}; see their logs`,
+  );
 }
 
 export function hasRunOutOfResources(summary: Summary): boolean {

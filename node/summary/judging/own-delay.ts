@@ -47,7 +47,7 @@ export function generatorText(summary: Summary): string {
 }
 
 export function timingText({ generator: { timing } }: Summary): string[] {
-  return timing === undefined ? [] : [`${timing}; ${TIMING[timing]}`];
+  return timing === undefined ? [] : [`${TIMING[timing]} (${timing} timing)`];
 }
 
 export function inflatedTimings(summary: Summary): string[] {

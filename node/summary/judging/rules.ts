@@ -131,7 +131,7 @@ const OF_EXIT_CODES: readonly Rule[] = [
     explains: UNTESTED,
   },
   {
-    topic: "not as on this machine",
+    topic: "differs from a local run",
     when: "The agents [lack something](files-and-variables.md) that the test has on your machine.",
     ...decides(EXIT.rateNotMet, "incomplete"),
     find: differencesOf,
@@ -397,7 +397,7 @@ const DOUBTS: readonly Rule[] = [
     ({ agents }) => `${counted(agents.shortOfCpu!.length, "agent")} ran short of CPU`,
   ),
   warns(
-    "not followed",
+    "not received",
     "A subscriber joined late or left early.",
     warnings.unobservedMessages,
     "a subscriber joined late or left early",

@@ -6,6 +6,7 @@ import type { Outcome, Summary } from "../../core/summary-type.ts";
 import { widthOf } from "../columns.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
+import { withoutOutageStart } from "../outages.ts";
 import { hasEnded, hasHeld, isFailing, lacksData, stateText } from "../state.ts";
 import { baselineClause, crossedText } from "./causes.ts";
 import { exitCode, type Finding, findingsOf, type Warning, warningsOf } from "./findings.ts";
@@ -70,10 +71,19 @@ function reasonsAmong(findings: readonly Finding[], result: Outcome["result"]): 
   return [...reasons.values()];
 }
 
+/** Returns the stored outcome, or today's version of it if an earlier release may have judged or worded it otherwise. */
+function currentOutcome(summary: Summary): Outcome | undefined {
+  const stored = summary.outcome;
+  // Earlier releases stored "passed" even if the run never tested the target.
+  if (stored === undefined || stored.result === "passed") return withOutcome(summary, stored?.exitCode).outcome;
+  // Another tool's judgement changes the exit code or adds reasons, and cannot be worked out again.
+  const own = withOutcome(summary).outcome;
+  const isOwn = own?.result === stored.result && own.exitCode === stored.exitCode;
+  return isOwn && own.reasons.length === stored.reasons.length ? own : stored;
+}
+
 export function verdictOf(summary: Summary): Verdict {
-  // Recompute a stored "passed" outcome, because earlier releases stored it even if the run never tested the target.
-  const isJudged = summary.outcome !== undefined && summary.outcome.result !== "passed";
-  const { outcome } = isJudged ? summary : withOutcome(summary, summary.outcome?.exitCode);
+  const outcome = currentOutcome(summary);
   if (outcome === undefined) {
     const headline = `the run is still ${stateText(summary)}`;
     return { word: "INCOMPLETE", tone: "warn", reasons: [headline], headline, isShortened: false };
@@ -93,8 +103,8 @@ export function verdictOf(summary: Summary): Verdict {
 }
 
 /**
- * Returns the banner at the top of the console and the HTML report. The most serious reason is the headline, in full,
- * and the other reasons follow. `warnings` omits any warning that a reason already states.
+ * Returns the banner at the top of the console and the HTML report. It has the same headline as the terminal, and
+ * below it the reasons that the headline does not give in full. `warnings` omits any warning that a reason already states.
  */
 export function bannerOf(
   summary: Summary,
@@ -102,7 +112,13 @@ export function bannerOf(
   const { word, tone, headline, reasons } = verdictOf(summary);
   const shown = reasons.slice(0, MAX_BANNER_REASONS);
   const warnings = warningsOf(summary).filter(({ text }) => !shown.some((reason) => reason.endsWith(text)));
-  return { word, tone, headline: shown[0] ?? headline, reasons: shown.slice(1), warnings: warnings.reverse() };
+  return {
+    word,
+    tone,
+    headline,
+    reasons: shown.filter((text) => !headline.includes(text)),
+    warnings: warnings.reverse(),
+  };
 }
 
 function fits(word: Verdict["word"], headline: string): boolean {
@@ -122,7 +138,8 @@ function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[
   ];
   return all.flatMap((_, dropped) => {
     const kept = all.slice(0, all.length - dropped);
-    return [kept.join("; "), kept.map((text) => (text === named ? count : text)).join("; ")];
+    const short = kept.map((text) => (text === named ? count : text)).join("; ");
+    return [kept.join("; "), short, ...(kept.length > 1 ? [withoutOutageStart(short, summary)] : [])];
   });
 }
 
@@ -154,14 +171,18 @@ function passed(summary: Summary): Verdict {
   if (outage !== undefined) parts.unshift(...parts.splice(parts.indexOf(outage.clause), 1));
   // The first doubt stays even if the line gets longer, or the run would seem to have passed without any.
   const needed = 1 + parts.findIndex((part) => doubts.has(part) || part === outage?.clause);
-  while (parts.length > Math.max(1, needed) && !fits("PASSED", parts.join("; "))) parts.pop();
+  const line = (): string => {
+    const whole = parts.join("; ");
+    return parts.length === 1 || fits("PASSED", whole) ? whole : withoutOutageStart(whole, summary);
+  };
+  while (parts.length > Math.max(1, needed) && !fits("PASSED", line())) parts.pop();
   const isSure =
     held === thresholds.length && findings.every(({ warning }) => warning === null) && (held > 0 || doubts.size === 0);
   return {
     word: "PASSED",
     tone: isSure ? "good" : "warn",
     reasons: [],
-    headline: parts.join("; "),
+    headline: line(),
     isShortened: false,
   };
 }

@@ -77,7 +77,10 @@ export function overflow({ overflow }: Summary): string[] {
 export function warnThresholds(summary: Summary): string[] {
   return summary.thresholds
     .filter((result) => !result.ok && !isFailing(result))
-    .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
+    .map(
+      (result) =>
+        `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}; its level is warn, so it does not fail the run`,
+    );
 }
 
 /** Warns if a k6 threshold's tags matched nothing on a per-scenario metric. Those metrics lack many of k6's tags. */
@@ -170,7 +173,7 @@ export function unobservedMessages(summary: Summary): string[] {
     .filter(([, { unobserved }]) => unobserved > 0)
     .map(
       ([name, { unobserved }]) =>
-        `${name} did not get ${unobserved} messages that do not count as missing, because a subscriber joined after the first message or left too soon after the last; start subscribers before the publishers, and end them later`,
+        `${name} did not get ${counted(unobserved, "message")}, because a subscriber joined late or left early; this is not counted as missing; start subscribers before the publishers, and end them later`,
     );
 }
 
@@ -242,24 +245,23 @@ export function planLimits({ iterations: { dropped, scheduled } }: Summary): str
       : "the time ran out (raise maxDuration)",
   );
   return [
-    `${share} were dropped as ${reasons.join(" or ")}, because ${causes.join(" or ")}; a threshold on ` +
-      "dropped_iterations can fail such a run",
+    `${share} were dropped, because ${causes.join(" or ")}; a threshold on dropped_iterations can fail such a run`,
   ];
 }
 
 export function tooFewVus(summary: Summary): string[] {
   if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary) || isHeldUpByTarget(summary)) return [];
-  return ["the generator was overloaded, but a VU uses at most one core, so more agents cannot help; raise maxVUs"];
+  return [
+    "the generator was overloaded; each VU can use only one core, and there are too few VUs to use more agents; raise maxVUs",
+  ];
 }
 
 export function unusedNumbers({ scenarios, agents }: Summary): string[] {
   return Object.entries(scenarios).flatMap(([name, { unusedNumbers: count }]) => {
     if (count === undefined) return [];
     // A lost agent may have used numbers after its last report.
-    const numbers = `${agents.lost > 0 ? "up to " : ""}${count} ${count === 1 ? "was" : "were"} never used`;
-    return [
-      `of the values of iterationInTest, ${numbers} in the scenario ${name}; this matters only if the script picks rows of data by it`,
-    ];
+    const numbers = `${agents.lost > 0 ? "up to " : ""}${counted(count, "value")} of iterationInTest`;
+    return [`the scenario ${name} skipped ${numbers}; this matters only if the script picks rows of data by it`];
   });
 }
 
@@ -269,9 +271,9 @@ export function unsentRequests(summary: Summary): string[] {
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
   const total = attemptsOf(summary, count);
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
-  const kinds = unsent.map(({ kind }) => kind).join(" or ");
+  const kinds = unsent.map(({ kind }) => `"${kind}"`).join(" and ");
   return [
-    `${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}, which the list of errors explains`,
+    `${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) did not reach their destination; see ${kinds} in the list of errors`,
   ];
 }
 

@@ -75,7 +75,9 @@ function packagesTexts({ packages }: Summary): string[] {
   const { connections, uncounted = [] } = packages;
   return [
     ...(connections > 0
-      ? [`npm packages opened ${counted(connections, "connection")}; a busy generator makes their calls look slower`]
+      ? [
+          `the script's npm packages opened ${counted(connections, "connection")}; a busy generator makes their calls look slower`,
+        ]
       : []),
     ...(uncounted.length > 0
       ? [`not counted: what was sent to ${firstNames(uncounted, MAX_NAMED)} outside measure()`]

@@ -149,7 +149,7 @@ test("compare admits the runs that --baseline admits, and exits as that run woul
   const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
   for (const [runs, code, last] of [
     [[{ ...run(), state: "stopped" }, run({ level: 5 })], 104, /no baseline can be compared .* did not finish/],
-    [[run({ rate: 7 }), run({ rate: 7 }), run()], 104, /no baseline can be compared .* had another load/],
+    [[run({ rate: 7 }), run({ rate: 7 }), run()], 104, /no baseline can be compared .* had a different load/],
     [[run(), { ...run({ level: 5 }), state: "stopped" }, run({ level: 5 })], 99, /^FAILED: .*worse/m],
     [[run(), { ...run(), state: "stopped" }], 105, /^INCOMPLETE: the run was stopped/m],
     [[run(), { ...run(), ...crossed }], 99, /^FAILED: threshold checks/m],

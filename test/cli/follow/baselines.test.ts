@@ -64,7 +64,7 @@ test("a baseline that cannot be used is refused before the plan is published", a
       ["--baseline", file({ ...planned(), checks: {}, requests: { ...run().requests, total: 0, bytesReceived: 0 } })],
       /has no requests/,
     ],
-    [["--baseline", file(run({ rate: 7 }))], /had another load \(7\/s/],
+    [["--baseline", file(run({ rate: 7 }))], /had a different load \(7\/s/],
     [["--baseline", file({ ...planned(), generator: { verdict: "bottleneck" } })], /had an overloaded generator/],
     [["--baseline", file({ root_group: {}, metrics: {} }, "k6.json")], /another tool's export[^]*with --json FILE/],
     [["--baseline", "unknown-run"], /no run called "unknown-run"/],
@@ -127,7 +127,7 @@ test("compare shows the trend of many files, and judges the last with --max-wors
   const page = join(FOLDER, "trend.html");
   const { code, out } = await runCli(["compare", file(run({ rate: 5 })), ...files, "--html", page]);
   assert.equal(code, 0);
-  assert.match(out, /^1: .* left out: had another load$/m);
+  assert.match(out, /^1: .* left out: had a different load$/m);
   assert.match(out, /^7: .* worse from here on$/m);
   assert.match(out, /^worse from run 7 \(r\d+\) on: search med went from/m);
   assert.match(readFileSync(page, "utf8"), /Duration of search[^]*?class="mark red"/);

@@ -216,7 +216,9 @@ it("an outage comes first in every display, stays after its end, and brings no a
   for (const display of [progress, await startProgress(plain.stdout, plain), silent])
     for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
   progress.stop();
-  const [going, over] = ["has not answered", "did not answer"].map((verb) => `the target ${verb} for 4s from 0s`);
+  const [going, over] = ["has not answered", "did not answer"].map(
+    (verb) => `the target ${verb} for 4s, starting at 0s`,
+  );
   const firstFigures = plain.stdout.text.match(/^running .*/gm).map((line) => /  ([^;]*)/.exec(line)[1]);
   assert.deepEqual(firstFigures, [going, over]);
   assert.equal(seen(io.stdout.text)[1], `  ${over}`);
@@ -254,7 +256,7 @@ it("no line of a log has over 160 characters, and every problem is named with it
       thresholds: [{ metric: `m{name:${name()}}`, expression: "p(99.9)<100", ok: false, value: 7 }],
       ...(hasOutage && { outages: [{ atSeconds: 1, seconds: 4, ongoing: true, endpoints: [name()] }] }),
     });
-    runs.push([live, [cause, ...(hasOutage ? ["has not answered", "for 4s from 1s"] : [])]]);
+    runs.push([live, [cause, ...(hasOutage ? ["has not answered", "for 4s, starting at 1s"] : [])]]);
   });
   const always = ["warming up, ", "1234 renewals failed", "0/s of 100/s", "(120 lost)", "below the plan: "];
   always.push("100.00% of requests failed, most often status 503", "1 of 1 thresholds crossed", "p(99.9)<100 is 7");

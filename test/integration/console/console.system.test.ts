@@ -271,7 +271,11 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
 
   it("opens a finished run with its verdict, and runs it again with its file", async () => {
     await page.goto(`${serviceUrl}/#/runs/${second}`);
-    await page.getByRole("status").getByText("FAILED: threshold http_req_failed rate<0.01 crossed").waitFor();
+    await page
+      .getByRole("status")
+      .getByText(/^FAILED: .*http_req_failed rate<0\.01 crossed/)
+      .waitFor();
+    await page.getByRole("status").getByText("threshold http_req_failed rate<0.01 crossed").waitFor();
     await press(page, "Run again");
     await until("another run", async () => (await runOn(page)) !== second);
     await page.getByRole("heading", { name: "uploaded failed" }).waitFor();

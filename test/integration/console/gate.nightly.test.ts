@@ -7,6 +7,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { untilMembers, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { verdictOf } from "../../../node/summary/judging/verdict.ts";
 import { runCli } from "../../cli/fake-io.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { startBrowser, violationsOn, WITHOUT_CHROMIUM } from "../../support/browser.ts";
@@ -92,7 +93,8 @@ test("a Job's failed night has one verdict on every agent, also after all have r
     await using browser = await startBrowser();
     const page = await browser.newPage();
     await page.goto(`${agents[2].apiUrl}/#/runs/${run}`);
-    assert.equal(await page.locator(".verdict p").textContent(), `FAILED: ${failed.summary.outcome.reasons[0]}`);
+    assert.equal(await page.locator(".verdict p").textContent(), `FAILED: ${verdictOf(failed.summary).headline}`);
+    assert.ok((await page.locator(".verdict").textContent()).includes(failed.summary.outcome.reasons[0]));
     assert.deepEqual(await violationsOn(page), []);
     await page.getByRole("button", { name: "Accept as baseline" }).click();
     await page.getByText("failed, accepted").waitFor();

@@ -15,7 +15,7 @@ describe("a curl command", () => {
     for (const textOf of [forBash, forCmd]) {
       const [line] = await receivedFrom(async (url) => {
         const { plan, notes } = await convertAndSend([write("copied.txt", textOf(url))], { token: "s3" });
-        assert.match(notes, /the secret token must hold what follows "Bearer "/);
+        assert.match(notes, /the secret "token" must hold what follows "Bearer "/);
         assert.doesNotMatch(notes + JSON.stringify(plan), /s3/);
       });
       assert.ok(
@@ -102,7 +102,7 @@ describe("a HAR file", () => {
       /entry 5: .*no response/,
     ])
       assert.match(result.notes, note);
-    assert.match(result.notes, /the secret api_key must hold the value of api_key in the body of entry 6/);
+    assert.match(result.notes, /the secret "api_key" must hold the value of api_key in the body of entry 6/);
   });
 
   it("keeps static files and other hosts on request", async () => {

@@ -111,7 +111,7 @@ it("a value that the user sent first is not captured from its echo, and a token 
     ["GET /notes/my-note-2024", {}],
   ];
   const { err } = await replay(t, visit, { echo: "my-note-2024" }, { echo: "other" });
-  assert.match(err, /no response gave .*x-sign in the headers of entry 1/);
+  assert.match(err, /no response has them: .*x-sign in the headers of entry 1/);
 });
 
 it("any recording gives a valid plan", () => {

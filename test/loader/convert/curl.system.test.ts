@@ -72,7 +72,7 @@ it("takes the scope of --aws-sigv4 from the host, and refuses what a plan cannot
   const convert = (url, ...options) => runCli(["convert", "curl", url, "--aws-sigv4", ...options]);
   const { out, err } = await convert("https://sqs.eu-west-1.example.test/", "aws:amz", "-u", "a:b");
   assert.match(out, /region: eu-west-1\s+service: sqs/);
-  assert.match(err, /the secret secret_key must hold/);
+  assert.match(err, /the secret "secret_key" must hold/);
   for (const [options, message] of [
     [["aws:amz", "-u", "a:b"], /lacks the region or the service/],
     [["goog:goog:r:s", "-u", "a:b"], /only for the provider aws:amz/],

@@ -129,7 +129,7 @@ it("references stay within the folder, and circular or huge schemas end", async 
   const file = write("api/api.json", JSON.stringify({ openapi: "3.0.3", components: { schemas: { Node } }, paths }));
   const { code, out, err } = await runCli(["convert", file, "--writes"]);
   assert.deepEqual([code, out.includes("near-value"), out.includes("far-value"), requests], [0, true, false, 0], err);
-  assert.match(err, /were not followed/);
+  assert.match(err, /could not follow \d+ of the \$ref links/);
 });
 
 it("a description that is cut off, or of another version, is refused", async () => {

@@ -107,7 +107,7 @@ async function target(t) {
 /** Writes the secrets of whole encoded values, by following the plan's comments as a user would. */
 function writeEncodedSecrets(conversion, requests) {
   const comments =
-    /secret (\w+) must hold the (\d+) characters (?:after '(.*)' in|from the start of) the (\w+) ?(\S*) of \w+ (\d+), /g;
+    /secret "(\w+)" must hold the (\d+) characters (?:after '(.*)' in|at the start of) the (\w+) ?(\S*) of \w+ (\d+), /g;
   for (const [, name, length, lead = "", part, field, number] of planText(conversion.plan).matchAll(comments)) {
     const { path, body, headers } = requests[number - 1];
     const whole = { URL: path, body, header: headers?.[field], cookie: headers?.cookie?.replace(/^\w+=/, "") }[part];
@@ -202,6 +202,6 @@ it("curl's options for logins become secrets, and a place that allows none is na
   const options = ["-u", "ada:plum-tree-41", "-x", "bob:pear%407x@proxy.test:3128", "-F", "note=pear@7x"];
   const convert = (...more) => convertCurl([{ words: ["curl", "http://a.test", ...options, ...more], line: 1 }], null);
   assert.equal(convert().plan.proxy, "http://bob:{{ secret.password }}@proxy.test:3128");
-  assert.doesNotMatch(shownOf(convert()), /plum|pear|still in/);
-  assert.match(convert("-H", "x-plum-tree-41: 1").notes.join(), /a credential is still in "x-\*\*\*"/);
+  assert.doesNotMatch(shownOf(convert()), /plum|pear|in plain text/);
+  assert.match(convert("-H", "x-plum-tree-41: 1").notes.join(), /a credential in plain text, in "x-\*\*\*"/);
 });

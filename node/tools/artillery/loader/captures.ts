@@ -47,7 +47,10 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   // Convert `match` before `capture`, because an expected value must not see the variables that this step captures.
   for (const [spec, place] of specs.filter(([{ value }]) => value !== undefined)) {
     const source = sourceOf(spec, place);
-    if (spec["strict"] === false) place.note("was left out, because Artillery ignores a match that is not strict");
+    if (spec["strict"] === false)
+      place.note(
+        "was left out, because Artillery ignores a match with strict: false; remove that setting to have it checked",
+      );
     else if (typeof spec["value"] === "object" && spec["value"] !== null)
       place.refuse("compares with a list or a map, which never matches under Artillery; compare its members");
     else if (source !== null) {
@@ -107,7 +110,9 @@ function sourceOf(spec: Values, at: Place): Values | null {
 
 export function headerNameOf(name: string, at: Place): string {
   if (name !== name.toLowerCase())
-    at.note("Artillery finds no response header whose name is written with capitals, whereas the plan does");
+    at.note(
+      "the plan finds this header, but Artillery does not, because its name has capitals; write it in lower case to make both agree",
+    );
   return name.toLowerCase();
 }
 

@@ -45,7 +45,10 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
     const name = token.replace(/^'|'$/g, "");
     // In `ifTrue`, Artillery does not treat `a.b` as a property access, so a name with a dot has no value.
     const value = name.includes(".") ? null : variableOf(name, scope);
-    if (value === null) at.note(`${name} is not a variable at this point, so it has no value, as under Artillery`);
+    if (value === null)
+      at.note(
+        `"${name}" is not a variable at this point, so it has no value, as under Artillery; check its spelling, or set it earlier`,
+      );
     return value === null ? "null" : asInJavaScript(grouped(value), i, tokens);
   });
   const condition = valid(converted.filter((token) => token !== ""));

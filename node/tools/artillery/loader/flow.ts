@@ -92,7 +92,9 @@ function thinkOf(step: Values, { settings, scope }: FlowContext, at: Place): Val
     return [];
   }
   if (!Number.isInteger(numberOf(written) ?? 0))
-    at.below("think").note("pauses for this many seconds, whereas Artillery 2 reads a fraction as milliseconds");
+    at.below("think").note(
+      "the plan reads this fraction as seconds, but Artillery 2 reads it as milliseconds; write a unit, as in 500ms, to make both agree",
+    );
   const spreadMs = jitter.includes("%") ? Math.round((ms * amount) / 100) : amount;
   if (ms + spreadMs === 0) return [];
   const range = { min: durationText(Math.max(0, ms - spreadMs)), max: durationText(ms + spreadMs) };
@@ -148,7 +150,10 @@ function overOf({ over }: Values, { scope }: FlowContext, at: Place): Rounds {
   const place = at.below("over");
   if (typeof over === "string") {
     const value = variableOf(over, scope);
-    if (value === null) place.note("is not the name of a variable, so the loop has no rounds, as under Artillery");
+    if (value === null)
+      place.note(
+        "is not the name of a variable, so the loop never runs, as under Artillery; name a variable that holds a list",
+      );
     const list = value === null ? "[]" : grouped(value, value.isOptional === true ? " | default([])" : "");
     return { bounds: { over: list }, first: 0, before: [] };
   }

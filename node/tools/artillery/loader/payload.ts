@@ -182,7 +182,7 @@ function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   else if (rows.length === 0) at.refuse(`${path} ${fault}`);
   else if (width > 1 && rows.some((row) => row.every((cell) => cell === "")))
     at.note(
-      `${path} has a row without any value, which users get as they do under Artillery; remove the empty row unless you want that`,
+      `${path} has an empty row, so some virtual users get empty values, as under Artillery; remove the row unless you want that`,
     );
   return guessed ?? (rows.length === 0 ? null : rows);
 }

@@ -96,13 +96,15 @@ export function ensuredBy(config: Values, env: Environment, at: Place): Bound[] 
   const plugins = mapOf(config["plugins"]);
   if (!isMap(config["ensure"])) return boundsOf(mapOf(setting(plugins["ensure"], env)), at.below("plugins", "ensure"));
   if (!("ensure" in plugins))
-    at.below("ensure").note("is checked by the plan, whereas Artillery 2 needs config.plugins.ensure for that");
+    at.below("ensure").note(
+      "the plan checks this, but Artillery 2 ignores it; add config.plugins.ensure to make both check it",
+    );
   return boundsOf(mapOf(setting(config["ensure"], env)), at.below("ensure"));
 }
 
 export function checkTarget(config: Values, environment: string | null, at: Place): void {
   const names = Object.keys(mapOf(config["environments"])).join(", ");
-  const choice = `choose one with --environment: ${names}`;
+  const choice = `choose one (${names}) with --environment NAME`;
   const canChoose = environment === null && names !== "";
   if (typeof config["target"] !== "string") {
     const remedy = canChoose

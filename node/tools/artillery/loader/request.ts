@@ -115,7 +115,7 @@ function urlOf(options: Values, context: FlowContext, request: Place): string {
   let text = String(options["url"] ?? options["uri"] ?? "").replace(/^\{\{\s*target\s*\}\}(?=\/)/, "");
   if (!/^(?:\/|https?:\/\/|\{\{)/.test(text)) at.refuse("must begin with / or http, as Artillery requires");
   if (options["qs"] !== undefined && text.includes("?")) {
-    at.note("its query was left out, because under Artillery qs replaces it");
+    at.note("the part after ? was left out, because qs replaces it, as under Artillery; move it into qs to send it");
     text = text.slice(0, text.indexOf("?"));
   }
   return urlTemplate(text, context, at);
@@ -220,7 +220,9 @@ function cookiesOf(own: unknown, url: string, { scope, settings }: FlowContext, 
   const whole = url.startsWith("/") ? settings.target.replace(/\/$/, "") + url : url;
   const path = /^(?:https?:\/\/[^/]*|\{\{[^{}]*\}\})((?:\/[^/?#{]*(?=\/))+)/.exec(whole)?.[1] ?? "/";
   if (isMap(own) && Object.keys(settings.cookies.values).length === 0)
-    at.note("is sent with later requests too, which Artillery does only once the target has set a cookie");
+    at.note(
+      "the plan sends this cookie with later requests too; Artillery does so only after the target has set a cookie; check that those requests may carry it",
+    );
   const sections = [
     { ...settings.cookies, scope: settings.configScope },
     { values: mapOf(own), at, scope },

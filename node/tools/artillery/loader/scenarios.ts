@@ -109,6 +109,9 @@ function weightOf(written: unknown, config: Values, env: Environment, at: Place)
   const value = setting(choices.length === 1 ? choices[0] : (written ?? 1), env);
   const weight = numberOf(value);
   if (weight === null) refuseSetting(value, "a number", at);
-  else if (!Number.isInteger(weight)) at.note(`counts as ${Math.trunc(weight)}, as under Artillery`);
+  else if (!Number.isInteger(weight))
+    at.note(
+      `is not a whole number, so it counts as ${Math.trunc(weight)}, as under Artillery; use whole numbers as weights`,
+    );
   return Math.trunc(weight ?? 1);
 }

@@ -94,7 +94,7 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     assert.equal(pidsOf(target).size, 5);
     for (const [i, ms] of [500, 1000, 2000, 4000].entries()) assert.ok(times[i + 1] - times[i] >= ms, `${times}`);
     assert.match(verdictOf(summary).headline, /the locustfile's process kept ending \(exit code 3\)/);
-    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator/);
+    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator|were lost,/);
     assert.equal(summary.generator.verdict, "ok");
     assert.equal(exitCode(summary), 107);
   });
@@ -103,7 +103,7 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     using target = await startTarget();
     const { summary } = await runOnAgent(trouble(target, "AlwaysCrashing", { duration: "4s" }));
     assert.match(verdictOf(summary).headline, /^the locustfile's process (kept ending|ended) \(exit code 3\)/);
-    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator/);
+    assert.doesNotMatch(verdictOf(summary).reasons.join(), /generator|were lost,/);
     assert.deepEqual(
       [exitCode(summary), summary.generator.verdict, summary.locust.errors],
       [EXIT.rateNotMet, "ok", []],
