@@ -35,19 +35,17 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 - **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`. If the receiver
   reports that native histograms are disabled, the agent warns and switches to classic ones. Remote write 1.0 does not confirm what was stored, so set the option for a receiver that
   drops native histograms without an error.
-- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver. What it cannot deliver
-  is logged as an error.
+- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver.
 - **k6's names.** \`--remote-write-names k6\` pushes [k6's series](k6-outputs.md#k6s-series-in-prometheus) in place of those
   on this page, so that k6's dashboards work. \`both\` pushes both. The limits on this page apply to our own series only.
-- **Slow receivers.** A push times out after 10 seconds, or after twice the time of the one before, up to a minute. If three
-  responses in a row take longer than the interval, the backlog is skipped, which costs resolution but no counts.
+- **Slow receivers.** If the receiver cannot keep up, an agent skips pushes. The graphs get coarser, but no counts are lost.
 - **Outages.** An agent queues its pushes for 12 minutes (\`--remote-write-max-age\`) and sends them when the receiver is
   back.
 
 ### Amazon and Azure
 
 \`--remote-write-auth\` authorizes pushes with the pod's own identity. This was tested against mocks, and no cloud was tried.
-While the identity is refused, samples wait in the queue as in an outage, and the log names the reason and the remedy.
+While the identity is refused, samples wait in the queue as in an outage.
 
 - **\`sigv4\`** uses the first of these: \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, the web identity that the service
   account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
@@ -69,18 +67,18 @@ HTTP to loopback, never go through a proxy. The load has [its own rules](protoco
 
 ## OpenTelemetry
 
-\`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. \`/v1/metrics\` is appended unless the path ends so,
-and if the collector does not know that path, yours is used as it is.
+\`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. If the path does not end in \`/v1/metrics\`, the
+agent tries it with that ending first, and then without.
 
 \`OTEL_EXPORTER_OTLP_ENDPOINT\` (without the flag), \`_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, \`_CERTIFICATE\`,
 \`_CLIENT_CERTIFICATE\` and \`_CLIENT_KEY\`, and their \`METRICS\` forms, work as in any exporter. So do \`OTEL_SERVICE_NAME\` and
-\`OTEL_RESOURCE_ATTRIBUTES\`, except that \`service.instance.id\` is always the agent's name. The endpoint variables are not
-used with \`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\`, nor, after a warning, if the protocol is \`grpc\`.
+\`OTEL_RESOURCE_ATTRIBUTES\`, except that \`service.instance.id\` is always the agent's name. The endpoint variables are
+ignored with \`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\`. If the protocol is \`grpc\`, they are ignored with
+a warning.
 
 Counts are cumulative from the start of the run, so the next export makes up for a failed one.
-\`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\` exports deltas instead. The next export also makes up for
-deltas that the collector refused. Those that got no answer, or status 504, are logged and not sent again, because they may
-have been stored. The log also names a last export that failed, and data points that the collector rejected.
+\`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\` exports deltas instead. Deltas that get no answer are logged and
+not sent again, because they may have been stored.
 
 The collector decides when the gauges of a departed agent expire. Prometheus 3 (tested with 3.9.1) accepts the export at
 \`http://prometheus:9090/api/v1/otlp/v1/metrics\` and stores it under the names below.
@@ -94,11 +92,11 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
 | the current value of a gauge | \`last_over_time(loadswarm_swarm_share_ratio[15s])\` |
 
 - **Totals match the summary exactly**, without \`increase()\`, because \`run_id\` is a label and a run's counters start
-  at 0. A killed agent's last seconds are missing, and so is the smaller count of one that restarts under the same name.
-  \`loadswarm_swarm_final_requests\` has the summary's count even then.
-- **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. One agent of each run, its
-  reporter, also gathers and pushes the whole swarm's results with each push, or every 15 s for the largest plans without
-  thresholds.
+  at 0. A killed agent's last seconds are missing. If an agent restarts under the same name, only the larger of its two
+  counts is included. \`loadswarm_swarm_final_requests\` has the summary's count even then.
+- **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. One agent
+  of each run, the *reporter*, also pushes the merged results of the whole swarm. For the largest plans it may do so only
+  every 15 s.
 - **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
   and of its slowest in every five seconds. The latency panel shows them. Prometheus
   needs \`--enable-feature=exemplar-storage\`.
@@ -126,15 +124,13 @@ buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 2,500, 5,000, 10,000
 
 ## Series and cost
 
-For 20 requests in three scenarios, an agent has about 190 series, or 650 with classic histograms. Besides its totals, it
-never pushes more than 1,000, and never serves more than 3,000 on \`/metrics\`. A reporter's merged series may take as many
-again.
+For 20 requests in three scenarios, an agent has about 190 series, or 650 with classic histograms. Apart from its totals, it
+pushes at most 1,000 series and serves at most 3,000 on \`/metrics\`. The reporter's merged series have the same limits.
 
 - **Tags** add at most 400 series, and constant tags add none. Further values are counted together as \`__other__\`.
 - **Names** beyond the limit are counted together as \`__other__\` too, without their tags. So are custom metrics, as in
   \`loadswarm_counter___other___total\`. Custom gauges that do not fit are omitted. A name or tag that is computed during the
   run keeps at most its first 500 values.
-- A series keeps its place until its run ends, so no counter goes backwards and sums stay exact.
 - Above 500 agents, tags and the names of requests and checks are omitted (\`--metrics-detail\`).
 
 Pushing 250 series with 50 native histograms every 5 s takes under 0.2 % of a core with four load threads
@@ -146,9 +142,9 @@ By default, Mimir accepts 600,000 samples a minute and Azure Monitor 1,000,000, 
 \`plan-capacity\` and \`up\` estimate what a swarm pushes. A longer \`--remote-write-interval\` lowers the samples, and
 \`--metrics-detail lean\` the series.
 
-If the receiver responds with 429 until four pushes are waiting, an agent warns, skips its backlog, and pushes half as often. Only every sixth push
-then has the series by request, check, phase and thread, and the rates and start delays by scenario. Totals and final counts stay exact. After five
-minutes without a 429, it sends everything again. Pushes with k6's names are never reduced.
+If the receiver keeps responding with 429, an agent pushes less often and in less detail, and logs what to change. Totals and
+final counts stay exact. After five minutes without a 429, it sends everything again. Pushes with k6's names are never
+reduced.
 `;
 
 const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = [

@@ -68,6 +68,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const files = filesOf(source, { ...loaded, files: [...loaded.files, ...(await baselineFiles(values))] }, io.env);
   await checkCopy(source, options, env, files);
   const name = values.name ?? nameOf(loaded.plan.name);
+  // A script names no target, so the URLs in its text stand for one.
   const named = [...loaded.plan.targets, ...(loaded.origins ?? [])];
   const targets = named.length > 0 ? named : originsInText(loaded).sort();
   // An edited file keeps its path, and another checkout has the same content.

@@ -81,7 +81,10 @@ export async function baselinesOf(options: BaselineOptions, io: Io): Promise<Bas
   };
 }
 
-/** Identifies the test's file, before the run, during which the file may be edited. A URL or stdin has no file. */
+/**
+ * Identifies the test's file, before the run, during which the file may be edited. A URL or stdin has no file. Files
+ * agree by their path or their content, and in a Job only by their content.
+ */
 function sourceOf({ source = "", "own-run": isInJob }: BaselineOptions): Pick<Baseline, "source"> {
   try {
     if (!statSync(source).isFile()) return {};

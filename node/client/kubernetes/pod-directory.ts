@@ -58,7 +58,10 @@ class PodDirectory implements Directory {
   /** All pods listed so far, keyed by `pod/NAME`. */
   readonly #pods = new Map<string, AgentPod>();
   readonly #routes = new Map<string, Promise<Endpoint>>();
-  /** When each pod last failed. Kubernetes reports a pod as ready for most of a minute after its node goes down. */
+  /**
+   * When each pod last failed. Kubernetes reports a pod as ready for most of a minute after its node goes down, and
+   * such a pod delays a new command by 10 s.
+   */
   readonly #failedAtMs = new Map<string, number>();
   /** The token that each Secret had when it was last read. */
   readonly #lastTokens = new Map<string, string | null>();

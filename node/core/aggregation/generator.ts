@@ -133,6 +133,7 @@ function timingsOf(readings: Readings): Pick<Generator, "timing" | "addedDelay" 
   };
   const result = { ...(timed > 0 && { timing }), addedDelay } as const;
   if (inflates(ofDurations, durations, total)) return { ...result, readDelay: delayOf(ofDurations) };
+  // Only first bytes and events may be late now, so their delay is compared with the wait for the first byte.
   const firstTokens = trendOf(readings, "llm_time_to_first_token");
   const inflatesTokens =
     sketchCount(firstTokens) > 0 && inflates(ofArrivals, firstTokens, total, INFLATED_FIRST_TOKEN, trendQuantile);

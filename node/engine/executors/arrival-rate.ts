@@ -252,6 +252,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
     if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
     else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
+    // If the VUs had run out before a stall, the arrivals of that stall count as `max_vus` too.
     else if (isExpired && arrival.isOverdue && vu !== "none" && this.#demand?.hasRunOut && !hasWaited) return false;
     else if (isExpired || vu === "none") this.#expire(arrival, vu, hasWaited);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;

@@ -10,7 +10,8 @@ import { BUCKETS } from "../../metrics/sketch.ts";
 const FIRST_BYTES = 64 * 1024;
 /**
  * This much address space is reserved, which costs no memory. It holds over two million series of requests, so a
- * machine runs out of memory first. A higher value would make Uint32Array indexes exceed 32 bits.
+ * machine runs out of memory first. A higher value would make Uint32Array indexes exceed 32 bits. Each load thread
+ * reserves it for each run, which matters only under `ulimit -v`.
  */
 const MAX_BYTES = 2 ** 33;
 

@@ -9,6 +9,7 @@ import { reservedTags, seriesKey } from "./keys.ts";
 
 /** Further instances are counted together, because each one makes every report larger. */
 const MAX_INSTANCES = 250;
+/** A longer name of an instance is cut to this many characters. */
 const MAX_NAME_LENGTH = 100;
 /** The addresses that could not be reached are looked up once in this many requests, because that takes microseconds. */
 const REQUESTS_PER_LOOK = 1000;
