@@ -124,7 +124,13 @@ function* inField(name: string, value: string, place: string, depth: number): Ge
 
 function* inText(text: string, place: string, depth: number): Generator<Credential> {
   if (isJson(text)) {
-    for (const { name, value } of valuesInBody(text, "", "")) yield* inField(name, value, place, depth);
+    let previous = "";
+    for (const { name, value, place: parent } of valuesInBody(text, "", "")) {
+      // Some APIs name a password beside its value, as in {"password": {"value": …}} or {"type": "password", "value": …}.
+      const label = name === "value" ? [parent, previous].find((each) => isPassword(each, value)) : undefined;
+      yield* inField(label ?? name, value, place, depth);
+      previous = /^(?:name|key|type)$/.test(name) ? value : "";
+    }
     return;
   }
   for (const [, user, password] of text.matchAll(USER_INFO))

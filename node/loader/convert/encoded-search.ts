@@ -68,7 +68,7 @@ const XML: Escaping = {
 
 const ESCAPINGS: readonly Escaping[] = [
   { pattern: new RegExp(PERCENT, "gi"), decode: fromPercent, filter: "urlencode" },
-  { pattern: new RegExp(`\\+|${PERCENT}`, "gi"), decode: fromPercent },
+  { pattern: new RegExp(`\\+|${PERCENT}`, "gi"), decode: fromPercent, filter: "urlencode" },
   {
     pattern: /\\(?:u[\da-fA-F]{4}|["'/\\bfnrt])/g,
     decode: (escape) =>
@@ -286,7 +286,7 @@ function escapedHits(inner: readonly Hit[], text: string, { pattern, decode, fil
   });
   return inner.map((hit) => {
     const { from, to } = moved(hit);
-    const isEncoded = filter === "urlencode" && to - from !== hit.to - hit.from;
+    const isEncoded = filter === "urlencode" && /[%+]/.test(text.slice(from, to));
     const forms = isEncoded ? [...hit.forms, ...hit.forms.map(encoded)] : hit.forms;
     return { ...hit, from, to, forms, core: moved(hit.core) };
   });

@@ -2,6 +2,7 @@
 
 import { LIMITS } from "../../plan/defaults.ts";
 import {
+  type Escape,
   escapeCookie,
   type EscapeContext,
   escapeJson,
@@ -84,7 +85,7 @@ export class Secrets {
     const search = (): Span[] => this.#search.spansIn(text, name === undefined ? "" : `${name}=`, fits);
     const fits: Fits = (form, written, from) => {
       const escape = format === "url" ? inUrl(text.slice(0, from)) : ESCAPES[format];
-      return (form.text === written || escape?.(form.text) === written) && isShort(form);
+      return spellingsOf(written, escape, name).some((each) => writes(form, escape, each)) && isShort(form);
     };
     if (this.#known.size > MAX_KNOWN) this.#known.clear();
     return name === undefined ? search() : this.#known.getOrInsertComputed(`${format} ${name}=${text}`, search);
@@ -129,7 +130,8 @@ export class Secrets {
       const escape = escapeAfter(text.slice(0, part.from)) ?? String;
       const start = literal(literals[i]!, true);
       if ("expression" in part) return `${start}{{ ${part.expression} }}`;
-      const written = text.slice(part.from, part.to);
+      const spellings = spellingsOf(text.slice(part.from, part.to), escape, place.name);
+      const written = spellings.find((each) => part.forms.some((form) => writes(form, escape, each))) ?? spellings[0]!;
       const isEscaped = (form: Form): boolean => escape(form.text) === written;
       const form =
         part.forms.find((each) => isEscaped(each) && !isUrlEncoded(each)) ??
@@ -187,6 +189,19 @@ export class Secrets {
 
 /** A name in an expression has at most this many characters, with `secret.` and its number. */
 const LONGEST_NAME = "x".repeat(60);
+
+function writes(form: Form, escape: Escape | null, written: string): boolean {
+  return form.text === written || escape?.(form.text) === written;
+}
+
+/**
+ * Returns the texts that a plan may send for one that was recorded. A browser encodes a space and `!'()~` in a form or
+ * a query differently from a plan, but a server decodes both to the same value.
+ */
+function spellingsOf(written: string, escape: Escape | null, name: string | undefined): string[] {
+  if (escape !== escapeComponent && name?.toLowerCase() !== "referer") return [written];
+  return [written, written.replaceAll("+", "%20").replace(/%(?:2[1789]|7E)/g, decodeURIComponent)];
+}
 
 function isUrlEncoded(form: Form): boolean {
   return form.expression(() => "x").endsWith("| urlencode");

@@ -156,6 +156,24 @@ it("another password, and a token from this iteration's login, are encoded as th
   await check(conversion, visit("pear 7&x", "z9y8x7w6v5u4"));
 });
 
+it("a password that a browser's form has encoded needs only the plain password as its secret", async (t) => {
+  const { origin, check } = await target(t);
+  const visit = (encoded) => [
+    { type: FORM, body: `user=ada&password=${encoded}` },
+    { path: `/in?pwd=${encoded}&a=1`, headers: { referer: `http://a.test/in?pwd=${encoded}` } },
+  ];
+  write("password", "pear (7)&x");
+  for (const [convert, password] of [
+    [fromHar, `S3cr!t pass&"x~'()`],
+    [fromHar, "plum tree 41"],
+    [fromCurl, "plum+tree!41"],
+  ]) {
+    const conversion = convert(origin, visit(inForm(password)));
+    assert.doesNotMatch(shownOf(conversion), /_encoded|S3cr|plum/);
+    await check(conversion, visit(encodeURIComponent("pear (7)&x")));
+  }
+});
+
 it("a credential is recognised in every kind of field, and then leaves the other places too", () => {
   const value = "k9f8e7d6c5b4a3f2";
   const multipart = `--b\r\nContent-Disposition: form-data; name="pwd"\r\n\r\n${value}\r\n--b--\r\n`;
@@ -167,6 +185,8 @@ it("a credential is recognised in every kind of field, and then leaves the other
     { headers: { referer: `http://ada:${value}@a.test/` } },
     { headers: { authorization: `Basic ${base64(`${value}:`)}` } },
     { type: FORM, body: `json=${inForm(JSON.stringify({ inner: JSON.stringify({ password: value }) }))}` },
+    { type: "application/json", body: JSON.stringify({ credentials: { password: { value } } }) },
+    { type: "application/json", body: JSON.stringify([{ type: "password", value }]) },
     { type: "text/xml", body: `<w:Password Type="text">${value}</w:Password>` },
     { type: "multipart/form-data; boundary=b", body: multipart },
   ])
