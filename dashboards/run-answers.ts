@@ -49,7 +49,8 @@ const UNKNOWN = -1;
 const LOAD_SENT = [
   `min${final("loadswarm_swarm_final_load_ratio")} unless on() ${BEGAN_EARLIER}`,
   `vector(${UNKNOWN}) and on() ${CRASHES} > 0`,
-  `1 / (1 + ${dropped} / ${total(ITERATIONS)})`,
+  // The comparison drops the NaN of a time range without iterations.
+  `1 / (1 + ${dropped} / ${total(ITERATIONS)}) >= 0`,
 ].join(" or ");
 
 /**
@@ -99,7 +100,8 @@ export const LOAD_AND_LATENCY: Row = {
       {
         id: 2,
         title: "Requests",
-        description: "Requests that ended. If the time range covers the whole run, this is the count of its summary.",
+        description:
+          "Requests that ended. If the time range covers the whole run, this is the count of its summary, plus any warm-up.",
         unit: "locale",
       },
       requests(),
@@ -165,7 +167,7 @@ export const FAILURES_AND_AGENTS: Row = {
         decimals: 2,
         limits: FAILURE_LIMITS,
       },
-      `(${requests(FAILED)} or vector(0)) / ${requests()}`,
+      `(${requests(FAILED)} or vector(0)) / (${requests()} > 0)`,
     ),
     number(
       {

@@ -304,7 +304,7 @@ export class Agent {
    * are replicated. An agent without peers closes immediately. Without `phase`, a setup or teardown is abandoned.
    */
   async leave(phase?: PhaseWait): Promise<void> {
-    await this.results.history?.handOver();
+    await Promise.all([this.results.history?.handOver(), this.#metrics.gatherFinal()]);
     await phase?.untilOver();
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });

@@ -35,6 +35,7 @@ it("a two-second run reaches a Prometheus without native histograms, and warns o
     assert.equal(await prometheus.number(`sum(min_over_time(${name}[5m]))`), 0, `${name} starts at zero`);
   }
   assert.equal(await prometheus.number("max_over_time(loadswarm_threshold_ok[5m])"), 0, "the verdict is stored");
+  assert.equal(await prometheus.number("sum(max_over_time(loadswarm_swarm_final_requests[5m]))"), target.seen.length);
   assert.deepEqual(await prometheus.query('{job="loadswarm"}'), [], "all series are marked as stale");
   // A busy machine adds warnings on other subjects.
   const logged = stderr

@@ -1,6 +1,7 @@
 // Decides when an agent stores an ended run and copies it to other agents, and lists stored runs with those in memory.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { within } from "../../common/within.ts";
 import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -9,7 +10,7 @@ import { hasEnded } from "../../summary/state.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import { latestFirst, type RunView } from "../run-view.ts";
-import { COPIES, Keepers, within } from "./keepers.ts";
+import { COPIES, Keepers } from "./keepers.ts";
 import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
 import {

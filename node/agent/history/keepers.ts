@@ -4,7 +4,7 @@
 // listing costs the same in a swarm of any size. Agents get new ids when they restart. Each agent therefore offers what
 // its disk holds whenever the keepers change.
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { within } from "../../common/within.ts";
 import { hash32 } from "../../core/view/rings.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import { MAX_HISTORY_RUNS } from "../config/config.ts";
@@ -167,17 +167,5 @@ export class Keepers {
 
   #respond(message: Buffer): Promise<Buffer> {
     return respond(message, this.#options.store, this.judgements, this.#options.stored);
-  }
-}
-
-/** Resolves to the result of `work`, or to null if it fails or takes too long. */
-export async function within<T>(timeoutMs: number, work: Promise<T>): Promise<T | null> {
-  const ended = new AbortController();
-  try {
-    return await Promise.race([work, sleep(timeoutMs, null, { signal: ended.signal })]);
-  } catch {
-    return null;
-  } finally {
-    ended.abort();
   }
 }

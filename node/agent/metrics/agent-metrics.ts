@@ -1,5 +1,7 @@
 // Collects all metrics that an agent exports. They are read on demand, by a scraper or by the periodic push.
 
+import { orElse } from "../../common/or-else.ts";
+import { within } from "../../common/within.ts";
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { SwarmMachine } from "../../core/machine.ts";
 import type { Baseline } from "../../core/summary-type.ts";
@@ -54,6 +56,9 @@ export interface MetricsSources {
  */
 const FINISHED_MS = 60_000;
 
+/** A leaving agent waits this long for a run's final results. Waiting longer for a silent member would delay its exit. */
+const FINAL_GATHER_MS = 2000;
+
 /** The last scrape of the target is dropped when the next scrape is this late, because another agent has taken over. */
 const OBSERVATION_GRACE_MS = 5000;
 
@@ -103,10 +108,7 @@ export class AgentMetrics {
     if (event.type !== "run") return;
     if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
     if (!hasEnded(event)) this.#activeRuns.add(event.run);
-    else if (this.#activeRuns.delete(event.run)) {
-      this.#observations.delete(event.run);
-      this.#gatherFinal(event.run);
-    }
+    else if (this.#activeRuns.delete(event.run)) this.#observations.delete(event.run);
   }
 
   /** Stores this agent's latest scrape of a run's target. */
@@ -115,16 +117,15 @@ export class AgentMetrics {
   }
 
   /**
-   * Starts gathering an ended run's results now. `read` returns cached results and refreshes them in the background, so
-   * an agent that exits right after the run would otherwise push an outdated verdict, or none.
+   * Gathers the final results of the runs that have ended. `read` returns cached results, so an agent that exits right
+   * after a run would otherwise push an outdated verdict, or none.
    */
-  #gatherFinal(run: string): void {
-    if (this.exporterReadings.length === 0) return;
-    this.#swarmMetrics.expire(run);
-    // Ignore an error from this read: the next push will hit the same error and log it.
-    Promise.resolve()
-      .then(() => this.read())
-      .catch(() => {});
+  async gatherFinal(): Promise<void> {
+    if (this.exporterReadings.length === 0 || this.#finished.size === 0) return;
+    // The read finds out which runs this agent reports. If it fails, the last push hits the same error and logs it.
+    orElse(() => this.read(), []);
+    const gathers = this.#finished.keys().map((run) => this.#swarmMetrics.gatherFinal(run, this.#sources.now()));
+    await within(FINAL_GATHER_MS, Promise.all(gathers));
   }
 
   /**

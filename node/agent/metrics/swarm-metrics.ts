@@ -11,6 +11,7 @@ import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
+import { allRequests } from "../../summary/warm-up.ts";
 
 /** The swarm is queried at most this often. The value is just below the default push interval, so each push can query. */
 const REFRESH_MS = 4500;
@@ -27,6 +28,7 @@ export type SwarmResults = Pick<
   Summary,
   | "state"
   | "requests"
+  | "warmUp"
   | "thresholds"
   | "steps"
   | "endpoints"
@@ -103,11 +105,11 @@ export class SwarmMetrics {
       const isUrgent =
         isLean || plan.thresholds.length > 0 || requestsOf(plan).some(({ step }) => step.method === "SUBSCRIBE");
       const { gathered, counts, durations } = cached;
-      const isFinal = gathered !== null && gathered.state !== "scheduled" && gathered.state !== "running";
+      const isFinal = hasFinalResults(cached);
       const waitMs = isUrgent || (hasEnded && !isFinal) ? 0 : REFRESH_PER_SERIES_MS * series.length;
       if (nowMs >= startAtMs && nowMs - cached.atMs >= Math.max(REFRESH_MS, waitMs)) {
         const stepsAtMs = cached.stepsAtMs + REFRESH_PER_SERIES_MS * series.length;
-        this.#refresh(run, cached, (isLean || state.isLarge) && nowMs >= stepsAtMs, nowMs);
+        void this.#refresh(run, cached, (isLean || state.isLarge) && nowMs >= stepsAtMs, nowMs);
       }
       if (gathered === null) return [];
       return [
@@ -120,17 +122,17 @@ export class SwarmMetrics {
     });
   }
 
-  /** Makes the next read query the swarm for this run, however recent the last query is. */
-  expire(run: string): void {
+  /** Queries the swarm now, if this agent is the run's reporter and lacks its final results. */
+  async gatherFinal(run: string, nowMs: number): Promise<void> {
     const cached = this.#runs.get(run)?.cached;
-    if (cached) cached.atMs = Number.NEGATIVE_INFINITY;
+    if (cached && !hasFinalResults(cached)) await this.#refresh(run, cached, true, nowMs);
   }
 
-  #refresh(run: string, cached: CachedResults, needsSteps: boolean, nowMs: number): void {
+  #refresh(run: string, cached: CachedResults, needsSteps: boolean, nowMs: number): Promise<void> {
     cached.atMs = nowMs;
     if (needsSteps) cached.stepsAtMs = nowMs;
     // Passing Infinity says that our per-step tables are up to date, so the agents send only sums over all steps.
-    this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
+    return this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
       (gathered) => {
         // Rows are not split by method here, because dashboards and alerts select them by their names.
         const rows = gathered.endpoints ?? gathered.steps;
@@ -143,6 +145,10 @@ export class SwarmMetrics {
       () => {},
     );
   }
+}
+
+function hasFinalResults({ gathered }: CachedResults): boolean {
+  return gathered !== null && gathered.state !== "scheduled" && gathered.state !== "running";
 }
 
 function nothingCached(hadOtherReporter: boolean): CachedResults {
@@ -160,8 +166,10 @@ function addDurations(cached: CachedResults, all: SketchData | undefined): void 
 }
 
 /** Exports the summary's totals. The agents' counters lack a killed agent's last seconds, and the load that it owed. */
-function finalReadings(run: string, { requests, iterations, vuTime }: SwarmResults, startMs: number): Reading[] {
-  const { total, failed } = requests;
+function finalReadings(run: string, results: SwarmResults, startMs: number): Reading[] {
+  const { requests, warmUp, iterations, vuTime } = results;
+  // Dashboards show these counts in place of the agents' counters, which include the warm-up.
+  const [total, failed] = [allRequests(results), requests.failed + (warmUp?.failed ?? 0)];
   const ofIterations = iterations.scheduled > 0 ? iterations.started / iterations.scheduled : 1;
   const ofVuTime = vuTime?.plannedSeconds ? 1 - vuTime.lostSeconds / vuTime.plannedSeconds : 1;
   return [

@@ -160,7 +160,7 @@ export const RUN_METERS = {
   finalRequests: gauge(
     "swarm_final_requests",
     [...RUN, "outcome"],
-    "Requests in the summary of a run that has ended, reported by one agent; aggregate with max",
+    "Requests in the summary of a run that has ended, with its warm-up, reported by one agent; aggregate with max",
   ),
 } as const satisfies Readonly<Record<string, Meter>>;
 

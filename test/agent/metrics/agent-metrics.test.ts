@@ -236,6 +236,18 @@ it("the first agent in hash order queries thresholds at most once per push and e
   assert.deepEqual([calls(), asked.length], [[["r-1", "http_req_failed: rate<0.1", 1]], 2]);
 });
 
+it("an agent that leaves right after a run gathers its verdict again, however recent the last query is", async () => {
+  members = 1;
+  metrics.exporterReadings.push(() => []);
+  running = [measured("r-1")];
+  metrics.read();
+  await metrics.gatherFinal();
+  assert.equal(asked.length, 1, "a run that goes on does not delay the leave");
+  metrics.finished(running.pop()!);
+  await metrics.gatherFinal();
+  assert.deepEqual(values("loadswarm_threshold_ok"), [["r-1", "http_req_failed: rate<0.1", 1]]);
+});
+
 describe("in a large swarm", () => {
   /** Triggers a gather by reading the metrics, and waits for its result. */
   async function gathered(): Promise<void> {

@@ -14,7 +14,7 @@ const MEMBERS = Array.from({ length: MERGED_ABOVE_MEMBERS + 1 }, (_, i) => `m${i
 const [FIRST, SECOND] = firstInHashOrder("r", MEMBERS, 2);
 
 /** Returns a function that lets five seconds pass, in which the swarm has counted up to `count` requests. */
-function agent(self, { thresholds = [], series = [], methods } = {}) {
+function agent(self, { thresholds = [], series = [], methods, warmUp } = {}) {
   let nowMs = 0;
   let summary;
   const metrics = new SwarmMetrics(self, 0, async () => {
@@ -25,7 +25,14 @@ function agent(self, { thresholds = [], series = [], methods } = {}) {
     const all = [{ count, failed: 1, duration: sketchOf(new Array(count).fill(5)) }];
     const steps = { pay: { requests: count, failed: 1, duration: { count: 0 }, methods } };
     const load = { iterations: { scheduled: 100, started: 98 }, vuTime: { plannedSeconds: 100, lostSeconds: 1 } };
-    summary = { ...load, state, thresholds, steps, requests: requestsOf({ readings: { requests: { all } } }, 1) };
+    summary = {
+      ...load,
+      warmUp,
+      state,
+      thresholds,
+      steps,
+      requests: requestsOf({ readings: { requests: { all } } }, 1),
+    };
     const assignment = { run: "r", plan: { thresholds, scenarios: [] }, startAtMs: 0 };
     const read = () => metrics.read([{ assignment, series, hasEnded: state !== "running" }], members, nowMs);
     nowMs += 5000;
@@ -67,6 +74,11 @@ it("a later reporter does not export durations again, and exports the summary's 
   const valuesOf = await push(25, survivors, "finished");
   assert.deepEqual([M.mergedRequestDuration, M.finalRequests, M.swarmRequests].map(valuesOf), [[5], [24, 1], [24, 1]]);
   assert.deepEqual(valuesOf(M.finalLoad), [0.98]);
+});
+
+it("the final counts include the warm-up, as the agents' counters do", async () => {
+  const push = agent(FIRST, { warmUp: { requests: 10, failed: 4 } });
+  assert.deepEqual((await push(25, MEMBERS, "finished"))(M.finalRequests), [30, 5]);
 });
 
 it("a run with many series is gathered less often, unless it has thresholds", async () => {
