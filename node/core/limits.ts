@@ -731,10 +731,13 @@ export const CAPACITY = {
   badReports: 2,
   /** Two weight changes are at least this far apart, so that the first has taken effect and been observed. */
   pauseMs: 5000,
-  /** This fraction is the smallest decrease of the weight and the size of every increase. */
+  /** Every increase of the weight adds this fraction. */
   step: 0.1,
-  /** A decrease keeps this fraction of the load that the agent sent on time, to leave some headroom. */
-  margin: 0.95,
+  /**
+   * A decrease keeps this fraction of the load that the agent sent on time. Agents that lower their weights together get
+   * some of that load back, so with a higher value a fifth of a swarm would need a second decrease.
+   */
+  margin: 0.9,
   /** An agent always keeps at least this fraction of its full weight. */
   minFraction: 0.05,
   /** The weight is raised only after this long without a bad report. */

@@ -107,7 +107,7 @@ export class Capacity {
     this.#before = { weight: this.#weight, share, members: view.members };
     this.#ceiling = this.#weight;
     this.#ceilingUntilMs = nowMs + CAPACITY.retryMs;
-    const kept = Math.min(1 - CAPACITY.step, (1 - lateRate) * CAPACITY.margin);
+    const kept = (1 - lateRate) * CAPACITY.margin;
     return this.#setWeight(Math.max(this.#fullWeight * CAPACITY.minFraction, this.#weight * weightFactor(kept, share)));
   }
 

@@ -137,7 +137,7 @@ describe("a weight decrease", () => {
   }
 
   const sizes: readonly [string, number, number][] = [
-    ["by the minimum step if few arrivals were late", 0.03, 1 - CAPACITY.step],
+    ["by little more than the margin if few arrivals were late", 0.03, 0.97 * CAPACITY.margin],
     ["to below the achieved rate if many arrivals were late", 0.5, 0.5 * CAPACITY.margin],
     ["no further than the minimum weight", 1, CAPACITY.minFraction],
   ];

@@ -63,6 +63,7 @@ for (const [what, name, seed] of [
   ["an agent survives two changes of its stripe at one instant after a run has spread", "spread-pause", 5],
   ["a paused run resumes through an agent that has only just regained its quorum", "missed-pause", 12],
   ["saturated agents with few arrivals shed their share in time", "saturated", 1],
+  ["agents that shed load at the same time shed enough in one step", "saturated", 6],
   ["the load goes on if the pace ends before the shortage does", "cpu-short-crash", 6],
 ] as const)
   it(what, () => void assertGuarantees(scenarioNamed(name), 20, seed));
