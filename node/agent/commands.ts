@@ -5,9 +5,9 @@ import { isJoinKey } from "../common/join-key.ts";
 import type { Reply } from "../core/events.ts";
 import type { RunRecord } from "../core/records.ts";
 import { needsPreparation } from "../core/runs/phase-record.ts";
-import { LoadEngine } from "../engine/engine.ts";
+import type { LoadEngine } from "../engine/engine.ts";
 import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
-import { TargetGuard } from "../net/guard.ts";
+import type { TargetGuard } from "../net/guard.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
@@ -19,7 +19,7 @@ import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import { type Logger } from "./log.ts";
 import { memberViews } from "./member-view.ts";
-import { PendingLoad } from "./pending-load.ts";
+import type { PendingLoad } from "./pending-load.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import { readPlan } from "./read-plan.ts";
 import {
@@ -34,8 +34,8 @@ import {
 } from "./refusals.ts";
 import type { Results } from "./results.ts";
 import type { RunSupport } from "./runs/support.ts";
-import { SwarmClock } from "./runtime/clock.ts";
-import { Shell } from "./runtime/shell.ts";
+import type { SwarmClock } from "./runtime/clock.ts";
+import type { Shell } from "./runtime/shell.ts";
 import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
 import { runToJoin, survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
@@ -100,7 +100,7 @@ export class Commands {
    * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
    * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
    * and a NoQuorumError if the run would be new and no quorum responds. `origins` lists the origins that a script is
-   * known to send requests to. Throws TARGET_REFUSED if one of them is not allowed. `after` is the run that this one
+   * known to send requests to. One that is not allowed is an error of the plan. `after` is the run that this one
    * continues, so that a stop between the two holds.
    */
   async publish(

@@ -17,13 +17,13 @@ import type { CheckedConfig } from "./config/config.ts";
 import type { History } from "./history/history.ts";
 import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { type Logger } from "./log.ts";
-import { AgentMetrics } from "./metrics/agent-metrics.ts";
+import type { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { unexpected, unknownRun } from "./refusals.ts";
 import { latestFirst, type RunView, targetOf } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import type { RunSupport } from "./runs/support.ts";
-import { SwarmClock } from "./runtime/clock.ts";
-import { Shell } from "./runtime/shell.ts";
+import type { SwarmClock } from "./runtime/clock.ts";
+import type { Shell } from "./runtime/shell.ts";
 
 /** The list of runs waits this long for the members. A higher value would delay `status` while one of them is silent. */
 const LIST_WAIT_MS = 2000;

@@ -14,7 +14,7 @@
 //
 // Descriptors can be counted, so they need only the first step.
 
-import { MIB } from "./sizes.ts";
+import { MIB, reserveBytesOf } from "./sizes.ts";
 
 /** Memory is short or critical when `freeBytes` is below this many reserves. */
 const SHORT_RESERVES = 3;
@@ -71,6 +71,11 @@ export class Budget {
 
   get reserveBytes(): number {
     return this.#numbers[RESERVE_BYTES]!;
+  }
+
+  /** The reserve follows the limit, which may be set or changed while the process runs. */
+  setLimit(limitBytes: number): void {
+    this.#numbers[RESERVE_BYTES] = reserveBytesOf(limitBytes, this.threads);
   }
 
   /** The memory that may be used before it is short. */

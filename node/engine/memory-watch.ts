@@ -39,7 +39,10 @@ export class MemoryWatch {
     const { flows } = this.#users;
     const engines = this.#users.processEngines().filter(({ hasRuns }) => hasRuns);
     const ownBytes = engines.reduce((sum, engine) => sum + engine.usage().residentBytes, residentBytes());
-    const freeBytes = this.#machine.freeBytes(ownBytes) - budget.reserveBytes;
+    const leftBytes = this.#machine.freeBytes(ownBytes);
+    const limitBytes = this.#machine.memoryBytes;
+    budget.setLimit(limitBytes);
+    const freeBytes = leftBytes - budget.reserveBytes;
     const nowMs = monotonicMs();
     // The first measurement has no earlier one to compare with.
     const fallBytes = Number.isFinite(budget.freeBytes) ? budget.freeBytes - freeBytes : 0;
@@ -47,9 +50,9 @@ export class MemoryWatch {
     this.#measuredAtMs = nowMs;
     if (budget.setFree(freeBytes)) flows.freeMemory();
 
-    const why = `the test filled the agent's ${Math.round(this.#machine.memoryBytes / MIB)} MiB of memory`;
+    const why = `the test filled the agent's ${Math.round(limitBytes / MIB)} MiB of memory`;
     const isRunningOut = freeBytes < 0 || (budget.isCritical() && freeBytes < LEAD_MS * fallBytesPerMs);
-    for (const engine of engines) engine.followMemory(freeBytes, isRunningOut ? why : null);
+    for (const engine of engines) engine.followMemory({ freeBytes, limitBytes }, isRunningOut ? why : null);
     if (freeBytes >= 0) this.#sufficedAtMs = nowMs;
     else if (flows.hasRuns && (engines.length === 0 || nowMs - this.#sufficedAtMs > OTHERS_FIRST_MS))
       flows.replaceThreads(why);

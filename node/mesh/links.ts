@@ -3,6 +3,7 @@
 
 import type { Connection, Stream } from "@libp2p/interface";
 import { type LengthPrefixedStream, lpStream } from "@libp2p/utils";
+import { within } from "../common/within.ts";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MalformedStream, readFrames } from "./frame-reader.ts";
 import { HANDSHAKE_TIMEOUT_MS, type Host } from "./host.ts";
@@ -288,10 +289,3 @@ async function end(connection: Connection): Promise<void> {
 
 /** Ignores a failure to close a stream, because its connection is closed next anyway. */
 function ignored(): void {}
-
-async function within(timeoutMs: number, done: Promise<unknown>): Promise<void> {
-  const deadline = Promise.withResolvers<void>();
-  const timer = setTimeout(deadline.resolve, timeoutMs);
-  await Promise.race([done, deadline.promise]);
-  clearTimeout(timer);
-}

@@ -20,7 +20,8 @@ function setUp(t, hasChild, freeMiB = 200) {
   };
   const freeBytes = t.mock.fn(() => (RESERVE_MIB + freeMiB) * MIB);
   const users = { flows, processEngines: () => [child] };
-  new MemoryWatch({ memoryBytes: 512 * MIB, freeBytes }, Budget.allocate(1, RESERVE_MIB * MIB), users).measure();
+  const machine = { memoryBytes: 512 * MIB, freeBytes };
+  new MemoryWatch(machine, Budget.allocate(1, RESERVE_MIB * MIB), users).measure();
   /** Sets the memory that is left beside the reserve, and returns what the next measurement causes. */
   const callsAt = async (leftMiB, afterMs = 100) => {
     freeMiB = leftMiB;
@@ -28,7 +29,7 @@ function setUp(t, hasChild, freeMiB = 200) {
     await pass(afterMs);
     return calls;
   };
-  return { flows, calls, callsAt, measurements: freeBytes.mock };
+  return { machine, flows, calls, callsAt, measurements: freeBytes.mock };
 }
 
 test("threads free memory when it is short, and are replaced when it is exhausted", async (t) => {
@@ -36,6 +37,12 @@ test("threads free memory when it is short, and are replaced when it is exhauste
   assert.deepEqual(await callsAt(100), []);
   assert.deepEqual(await callsAt(0), ["free"]);
   assert.deepEqual(await callsAt(-1), ["replace"]);
+});
+
+test("the reserve shrinks with a limit that is lowered later, so that a small agent goes on", async (t) => {
+  const { machine, callsAt } = setUp(t, false);
+  machine.memoryBytes = 64 * MIB;
+  assert.deepEqual(await callsAt(-1), []);
 });
 
 test("another process is ended first, and the threads only if that does not help", async (t) => {

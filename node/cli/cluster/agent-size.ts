@@ -2,6 +2,7 @@
 
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Fields, KubeObject } from "./objects.ts";
+import { agentIn } from "./pod-patch.ts";
 import { amountsIn, type Bound, type Demand, fitted, quantityOf, type Resource } from "./resource-policies.ts";
 import { cpuLimitOf, MIN_MEMORY_MIB, type Settings } from "./settings.ts";
 
@@ -28,8 +29,10 @@ export function sizeInPatch(patch: Fields | undefined, given: Partial<Settings>)
   };
   const [cpu, memory] = [amountsIn(patch, "cpu"), amountsIn(patch, "memory")];
   // A patch that only lowers the request leaves the limit of --cpu, and with it the load threads.
-  const isLowered = cpu.limit === undefined && (cpu.request ?? Infinity) < (given.millicores ?? 0);
-  const limit = isLowered && { limitMillicores: 1000 * Math.ceil(given.millicores! / 1000) };
+  const limitMillicores = 1000 * Math.ceil((given.millicores ?? 0) / 1000);
+  const patchedLimit = agentIn(patch)?.["resources"]?.limits?.cpu === null ? null : (cpu.limit ?? limitMillicores);
+  const isLowered = patchedLimit === limitMillicores && (cpu.request ?? Infinity) < (given.millicores ?? 0);
+  const limit = isLowered && { limitMillicores };
   const millicores = read("cpu", cpu.request, isLowered ? undefined : given.millicores) ?? cpu.limit;
   const memoryMiB = read("memory", memory.limit ?? memory.request, given.memoryMiB);
   if ((millicores ?? 0) > (cpu.limit ?? Infinity))

@@ -227,12 +227,14 @@ export function sizeFor(
     conntrack: usual("conntrack"),
   };
   const { agents, fits, perAgent } = capacityFor(workload, machines);
+  // Only the request is guaranteed, so the test is sized by it even if a patch has left a higher limit.
+  const size = threadsOf(settings) > Math.ceil(cores) ? `a request of ${cores} CPU` : `--cpu ${cores}`;
   const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
     const hint = `See which limit it reaches: ${estimate}`;
-    throw usageError(`no number of agents with --cpu ${cores} can run ${file}`, hint);
+    throw usageError(`no number of agents with ${size} can run ${file}`, hint);
   }
-  io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
+  io.stderr.write(`${printable(file)} needs ${agents} agents with ${size}\n`);
   const remedy = `of these flags, up takes only --measured; add the others to "${estimate}", and give its result with --agents and --memory`;
   for (const note of [...notes, ...(measured === null ? [remedy] : []), ...pushLines(settings, agents, workload)])
     io.stderr.write(`  note: ${printable(note)}\n`);

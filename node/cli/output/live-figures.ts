@@ -67,7 +67,9 @@ function loadOf(summary: Summary): Figure[] {
     // A second has no durations if no request has ended in it, or if a stalled agent has added them to the next one.
     ...(point.p95 === 0 ? [] : [{ text: `p95 ${duration(point.p95)}`, tone: "plain" } as const]),
     // Most executors only sample their busy VUs, and a sample can miss short iterations.
-    ...(point.vus ? [{ text: `${trim(point.vus)} VUs`, tone: "plain" } as const] : []),
+    ...(point.vus
+      ? [{ text: `${trim(point.vus)} ${trim(point.vus) === "1" ? "VU" : "VUs"}`, tone: "plain" } as const]
+      : []),
   ];
 }
 

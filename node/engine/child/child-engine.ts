@@ -66,7 +66,7 @@ export class ChildEngine implements ProcessEngine {
     return this.#runs.size > 0;
   }
 
-  followMemory(_freeBytes: number, whyEnded: string | null): void {
+  followMemory(_memory: unknown, whyEnded: string | null): void {
     if (whyEnded !== null) for (const run of this.#runs.values()) run.killProcesses(whyEnded);
   }
 

@@ -28,6 +28,7 @@ const MAX_EXHAUSTED_MS = 2000;
 const files: Record<string, SharedArrayBuffer> = Object.create(null);
 /** The resident memory at which this process would have used all that its agent had left. */
 let agentLimitBytes = Number.POSITIVE_INFINITY;
+let followLimit = (_limitBytes: number): void => {};
 let checkMemory = (): void => {};
 let usageTimer: NodeJS.Timeout | undefined;
 let tenant: Tenant | null = null;
@@ -45,6 +46,7 @@ process.on("message", (message: ToSandbox) => {
   else if (message.kind === "engine" || message.kind === "job") void begin(message, message.memoryBytes);
   else if (message.kind === "memory") {
     agentLimitBytes = residentBytes() + message.freeBytes;
+    followLimit(message.limitBytes);
     checkMemory();
   } else if (tenant === null) waiting.push(message);
   else tenant.receive(message);
@@ -69,6 +71,7 @@ function store({ name, sizeBytes, offset, bytes }: Chunk): void {
 
 async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
   const budget = purpose.kind === "engine" ? budgetOf(purpose.settings, memoryBytes) : Budget.allocate(1);
+  if (purpose.kind === "engine") followLimit = (limitBytes) => budget.setLimit(Math.min(limitBytes, memoryBytes));
   const host: TenantHost = { files, budget, send };
   const started =
     purpose.kind === "engine"

@@ -13,6 +13,7 @@ import type { Pass, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
+import type { AgentMemory } from "../threads/process-engine.ts";
 import type { ListChanges } from "./list-changes.ts";
 import type { SeriesChanges } from "./series-changes.ts";
 
@@ -70,8 +71,7 @@ export interface Chunk {
 
 export type ToSandbox =
   | (Purpose & { readonly memoryBytes: number })
-  /** The agent has this much memory left beside its reserve. */
-  | { readonly kind: "memory"; readonly freeBytes: number }
+  | ({ readonly kind: "memory" } & AgentMemory)
   | Chunk
   | ToEngine
   | ToJob;

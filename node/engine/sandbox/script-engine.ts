@@ -8,7 +8,7 @@ import type { Measured } from "../recording/report.ts";
 import type { PhaseResult, RunInputs } from "../resources.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
-import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
+import type { AgentMemory, ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { EngineSandbox } from "./engine-sandbox.ts";
 import type { EngineSettings } from "./messages.ts";
 import { MAX_MEMORY_PER_THREAD_BYTES, NO_USAGE } from "./sandbox.ts";
@@ -65,8 +65,8 @@ export class ScriptEngine implements ProcessEngine {
     return this.#runs.size > 0;
   }
 
-  followMemory(freeBytes: number): void {
-    for (const { process } of this.#sandboxes) process.send({ kind: "memory", freeBytes });
+  followMemory(memory: AgentMemory): void {
+    for (const { process } of this.#sandboxes) process.send({ kind: "memory", ...memory });
   }
 
   measure(): Measured[] {

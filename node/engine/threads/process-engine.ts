@@ -39,12 +39,15 @@ export interface ProcessEngine {
   /** True while a run has processes. */
   readonly hasRuns: boolean;
   /** Takes the memory that the agent has left. Given `whyEnded`, it ends the processes that cannot shed load. */
-  followMemory(freeBytes: number, whyEnded: string | null): void;
+  followMemory(memory: AgentMemory, whyEnded: string | null): void;
   measure(): Measured[];
   usage(): Usage;
   /** Ends all processes. Each unfinished run gets a final report. */
   close(): Promise<void>;
 }
+
+/** The agent has `freeBytes` left beside its reserve. */
+export type AgentMemory = Readonly<Record<"freeBytes" | "limitBytes", number>>;
 
 /** A value that processes share across the swarm. For each key the latest `atMs` wins. Only the tool reads `text`. */
 export type SharedValue = readonly [key: string, text: string, atMs: number, author: string];

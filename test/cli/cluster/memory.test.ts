@@ -5,6 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { defaultMemoryMiB } from "../../../node/budget/sizes.ts";
+import { sizeInPatch } from "../../../node/cli/cluster/agent-size.ts";
 import { LAPTOP_SIZE } from "../../../node/cli/cluster/laptop.ts";
 import { DEFAULTS, memoryFor } from "../../../node/cli/cluster/settings.ts";
 import { K8S, memoryMiBOf, objectsOf } from "../../kubernetes/manifest.ts";
@@ -37,6 +38,13 @@ for (const [what, flags, resources, expected, warning] of [
     null,
   ],
   [
+    "takes a patch whose limit agrees with --cpu",
+    ["--cpu", "31"],
+    { requests: { cpu: "100m" }, limits: { cpu: 31 } },
+    ["100m", 31, 4736],
+    null,
+  ],
+  [
     "gives memory for the limit of a patch",
     [],
     { requests: { cpu: "100m" }, limits: { cpu: 31 } },
@@ -64,3 +72,9 @@ for (const [what, flags, resources, expected, warning] of [
     if (warning === null) assert.doesNotMatch(err, /load threads/);
     else assert.match(err, warning);
   });
+
+test("up refuses a patch that would leave nothing of --cpu", () => {
+  const resources = { requests: { cpu: "100m" }, limits: { cpu: null } };
+  const patch = { spec: { containers: [{ name: "agent", resources }] } };
+  assert.throws(() => sizeInPatch(patch, { millicores: 15_000 }), /--patch and --cpu disagree/);
+});
