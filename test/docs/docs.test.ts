@@ -100,6 +100,11 @@ it("the README has fewer than 900 words", () => {
   assert.ok(words < 900, `it has ${words}`);
 });
 
+it("the guarantees have at most 1,500 words", () => {
+  const words = read("docs/guarantees.md").match(/\S+/g)!.length;
+  assert.ok(words <= 1500, `they have ${words}`);
+});
+
 it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),

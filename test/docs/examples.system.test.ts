@@ -11,6 +11,7 @@ import { FILES, read } from "../conventions/repository.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
 import { LOCUST_2 } from "../support/python.ts";
+import { blocksOf, missingLines } from "./samples.ts";
 
 const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0 });
 after(() => target.close());
@@ -46,6 +47,19 @@ it("a user of examples/shop/artillery.yml logs in, searches and opens a product"
   assert.equal(code, 0, stdout + stderr);
   const { logins, searches, views } = (await (await fetch(`${target.url}/stats`)).json()).shop;
   assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 1, views: 1 });
+});
+
+it("the README's test prints what the README shows", async () => {
+  const blocks = blocksOf(read("README.md"));
+  const [script, sample] = ["js", "text"].map((wanted) => blocks.find(({ language }) => language === wanted).text);
+  const file = join(temporaryFolder(), "test.js");
+  writeFileSync(file, script.replace("http://127.0.0.1:8080", target.url));
+  const [, flags] = /`loadswarm run test\.js (.*?)`/.exec(read("README.md"));
+  const { code, stdout, stderr } = await loadswarm("run", file, ...flags.split(" "));
+  assert.equal(code, 0, stdout + stderr);
+  // A busy machine adds a doubt to the verdict, and takes the place of its count.
+  assert.deepEqual(missingLines(sample.replace(/held; .*/, "held; …"), stdout), [], stdout);
+  assert.match(stdout, /0 out of 3000/);
 });
 
 it("the README's commands for k6, Locust and Artillery each reach the target", LOCUST_2, async () => {
