@@ -9,7 +9,10 @@ import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 export const FRAMES = 1_000_000;
 /** The minimum fraction of an agent's main-thread timers that must fire less than 100 ms late. */
 const MIN_IN_TIME = 0.99;
-const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
+/** After the attacks, an agent's memory must return to within this much of what it was before them. */
+const MAX_KEPT_MIB = 32;
+/** V8 returns memory only some time after the work has ended. */
+const FALL_BACK_MS = 180_000;
 /** How long to wait after an attack for its effects to show. */
 const SETTLE_MS = 3000;
 /** The interval at which the agents' memory is sampled. */
@@ -21,13 +24,13 @@ export type Attack = (arena: Arena, frames: number) => Promise<number>;
 
 export class Arena implements AsyncDisposable {
   readonly swarm: VictimSwarm;
-  readonly #before: readonly Metrics[];
+  readonly #beforeMiB: readonly number[];
   readonly #isTimed: boolean;
   readonly #staying: HostilePeer[] = [];
 
-  private constructor(swarm: VictimSwarm, before: readonly Metrics[], isTimed: boolean) {
+  private constructor(swarm: VictimSwarm, beforeMiB: readonly number[], isTimed: boolean) {
     this.swarm = swarm;
-    this.#before = before;
+    this.#beforeMiB = beforeMiB;
     this.#isTimed = isTimed;
   }
 
@@ -38,12 +41,12 @@ export class Arena implements AsyncDisposable {
   static async open({ isTimed }: { isTimed: boolean }): Promise<Arena> {
     const swarm = await VictimSwarm.start(RUN_SECONDS);
     try {
-      // Agents grow by about 20 MB in their first minute of link churn. The warm-up keeps that out of the measurement.
-      await Promise.all(swarm.agents.map((_, at) => warmUp(swarm, at, isTimed ? 1000 : 200)));
-      const before = await swarm.metrics();
-      // The timers that the warm-up delays must not count against the first attack.
+      // Agents grow by about 20 MB in their first minute of link churn. A first link keeps that out of the measurement.
+      await Promise.all(swarm.agents.map((_, at) => linkOnce(swarm, at, isTimed ? 1000 : 200)));
+      const beforeMiB = usedMiB(swarm);
+      // The timers that this delays must not count against the first attack.
       await sleep(SETTLE_MS);
-      return new Arena(swarm, before, isTimed);
+      return new Arena(swarm, beforeMiB, isTimed);
     } catch (cause) {
       await swarm.stop();
       throw cause;
@@ -67,7 +70,7 @@ export class Arena implements AsyncDisposable {
     this.#staying.push(...peers);
   }
 
-  /** Runs the attack and asserts that the rate, shares, plan and memory use are unaffected. */
+  /** Runs the attack and asserts that no agent is killed or sheds load, and that the rate, shares and plan stay. */
   async endures(name: string, attack: () => Promise<number>): Promise<Metrics[]> {
     try {
       return await this.#endures(name, attack);
@@ -82,42 +85,47 @@ export class Arena implements AsyncDisposable {
     const stateBefore = await swarm.visibleState();
     const hits = swarm.hits;
     const sinceMs = performance.now();
-    const [frames, peakBytes] = await this.#withPeakMemory(async () => {
+    const [frames, peakMiB] = await this.#withPeakMemory(async () => {
       const sent = await attack();
       await sleep(SETTLE_MS);
       return sent;
     });
     const seconds = (performance.now() - sinceMs) / 1000;
     const rate = (swarm.hits - hits) / seconds;
+    for (const { cgroup } of swarm.agents) assert.equal(cgroup.oomKills, 0, "an agent was killed for its memory");
     const metrics = await swarm.metrics();
-    const growth = peakBytes.map((bytes, i) => bytes - this.#before[i]!.rssBytes);
     const inTime = 1 - Math.max(...metrics.map((now, i) => now.lateMs - before[i]!.lateMs)) / (1000 * seconds);
-    const grown = growth.map((bytes) => Math.round(bytes / 2 ** 20)).join(" ");
     const punctual = `${(100 * inTime).toFixed(2)} % of timers within 100 ms`;
-    const figures = [`${rate.toFixed(1)} of ${RATE} hits/s`, `RSS +${grown} MiB`, punctual];
+    const figures = [`${rate.toFixed(1)} of ${RATE} hits/s`, `at most ${peakMiB.join(", ")} MiB`, punctual];
     console.log(`${name}: ${frames} frames in ${seconds.toFixed(0)} s; ${figures.join("; ")}`);
     assert.deepEqual(await swarm.visibleState(), stateBefore, "members, shares and the run are unchanged");
     assert.ok(rate > 0, "the load continues");
-    for (const bytes of growth) assert.ok(bytes <= MAX_GROWTH_BYTES, `memory grew by ${bytes} bytes`);
+    assert.equal(await swarm.shed(), 0, "no load is shed");
     if (!this.#isTimed) return metrics;
     assert.ok(rate > 0.9 * RATE && rate < 1.1 * RATE, `${rate} hits a second`);
     assert.ok(inTime >= MIN_IN_TIME, `${inTime} of the timers within 100 ms`);
     return metrics;
   }
 
+  /** Asserts that each agent returns the memory that the attacks have taken, while its load goes on. */
+  async fallsBack(): Promise<void> {
+    const keptMiB = () => usedMiB(this.swarm).map((used, i) => used - this.#beforeMiB[i]!);
+    const sinceMs = performance.now();
+    while (Math.max(...keptMiB()) > MAX_KEPT_MIB && performance.now() - sinceMs < FALL_BACK_MS) {
+      await sleep(SAMPLE_MS);
+    }
+    const text = `${keptMiB().join(", ")} MiB are kept after ${Math.round((performance.now() - sinceMs) / 1000)} s`;
+    console.log(`${text}, beside ${this.#beforeMiB.join(", ")} MiB`);
+    assert.ok(Math.max(...keptMiB()) <= MAX_KEPT_MIB, text);
+  }
+
   /** Runs `action` and returns its result together with each agent's peak memory during it. */
   async #withPeakMemory<T>(action: () => Promise<T>): Promise<[T, number[]]> {
-    let peak = this.swarm.agents.map(() => 0);
-    const over = new AbortController();
-    const sampling = (async () => {
-      do {
-        const now = await this.swarm.metrics();
-        peak = peak.map((bytes, i) => Math.max(bytes, now[i]!.rssBytes));
-        await sleep(SAMPLE_MS, undefined, { signal: over.signal }).catch(() => {});
-      } while (!over.signal.aborted);
-    })();
-    const [result] = await Promise.all([action().finally(() => over.abort()), sampling]);
-    return [result, peak];
+    let peakMiB = usedMiB(this.swarm);
+    const sample = () => (peakMiB = usedMiB(this.swarm).map((used, i) => Math.max(used, peakMiB[i]!)));
+    const timer = setInterval(sample, SAMPLE_MS);
+    const result = await action().finally(() => clearInterval(timer));
+    return [result, peakMiB];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -125,7 +133,11 @@ export class Arena implements AsyncDisposable {
   }
 }
 
-async function warmUp(swarm: VictimSwarm, at: number, frames: number): Promise<void> {
+function usedMiB({ agents }: VictimSwarm): number[] {
+  return agents.map(({ cgroup }) => Math.round(cgroup.usedBytes / 2 ** 20));
+}
+
+async function linkOnce(swarm: VictimSwarm, at: number, frames: number): Promise<void> {
   const peer = await HostilePeer.start(swarm.key, swarm.address(at));
   await peer.learn();
   for (let i = 0; i < frames; i++) await peer.send({ peerStatus: peer.peerStatus!, pull: i % 100 === 0 });

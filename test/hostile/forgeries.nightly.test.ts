@@ -4,14 +4,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { MAX_ACTIVE_RUNS, MAX_ENDED_RUNS, PEER_RUNS_FACTOR } from "../../node/core/limits.ts";
+import { MemoryCgroup } from "../support/memory-cgroup.ts";
 import { Arena, type Attack, FRAMES } from "./attack.ts";
 import { fakes, fates, floodOfRuns, lineages, records, reports, runOf, runs, times, views } from "./lies.ts";
 
 let arena: Arena;
-before(async () => {
-  arena = await Arena.open({ isTimed: true });
-});
-after(() => arena?.[Symbol.asyncDispose]());
 
 const LIES: readonly [string, Attack, number][] = [
   ["far-future times and windows, and votes on views that do not exist", times, 0],
@@ -21,7 +18,12 @@ const LIES: readonly [string, Attack, number][] = [
   ["members without links, whether or not their records are signed", fakes, Math.min(10_000, FRAMES / 20)],
 ];
 
-describe("a swarm with a running load ignores", () => {
+describe("a swarm with a running load ignores", { skip: MemoryCgroup.skip() }, () => {
+  before(async () => {
+    arena = await Arena.open({ isTimed: true });
+  });
+  after(() => arena?.[Symbol.asyncDispose]());
+
   it("member records that their members have not signed", async () => {
     const metrics = await arena.endures("records", () => records(arena, 0));
     assert.ok(
@@ -60,4 +62,6 @@ describe("a swarm with a running load ignores", () => {
   for (const [name, attack, howMany] of LIES) {
     it(name, () => arena.endures(attack.name, () => attack(arena, howMany)).then(() => {}));
   }
+
+  it("all of these without keeping their memory", () => arena.fallsBack());
 });

@@ -5,14 +5,11 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { MemoryCgroup } from "../support/memory-cgroup.ts";
 import { Arena, type Attack, FRAMES } from "./attack.ts";
 import { flooding, gossip, hoarding, identities, malformed, oversized, replayed } from "./floods.ts";
 
 let arena: Arena;
-before(async () => {
-  arena = await Arena.open({ isTimed: true });
-});
-after(() => arena?.[Symbol.asyncDispose]());
 
 const ATTACKS: readonly [string, Attack, number][] = [
   ["replays of its own frames", replayed, 0.3 * FRAMES],
@@ -23,7 +20,12 @@ const ATTACKS: readonly [string, Attack, number][] = [
   ["more peers than may be linked at once", identities, Math.min(300, FRAMES / 1000)],
 ];
 
-describe("a swarm with a running load withstands", () => {
+describe("a swarm with a running load withstands", { skip: MemoryCgroup.skip() }, () => {
+  before(async () => {
+    arena = await Arena.open({ isTimed: true });
+  });
+  after(() => arena?.[Symbol.asyncDispose]());
+
   it("malformed frames, and blocks their senders", async () => {
     const metrics = await arena.endures("malformed", () => malformed(arena, 0.4 * FRAMES));
     assert.ok(metrics.every(({ framesRefused, peersRefused }) => framesRefused > 10 && peersRefused > 0));
@@ -32,4 +34,6 @@ describe("a swarm with a running load withstands", () => {
   for (const [name, attack, frames] of ATTACKS) {
     it(name, () => arena.endures(attack.name, () => attack(arena, frames)).then(() => {}));
   }
+
+  it("all of these without keeping their memory", () => arena.fallsBack());
 });

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { MemoryCgroup } from "../support/memory-cgroup.ts";
 import { Arena, type Attack } from "./attack.ts";
 import { flooding, gossip, malformed, oversized, replayed } from "./floods.ts";
 import { fakes, fates, floodOfRuns, lineages, records, reports, runs, times, views } from "./lies.ts";
@@ -25,12 +26,13 @@ const ATTACKS: readonly (readonly [Attack, number])[] = [
 ];
 
 let arena: Arena;
-before(async () => {
-  arena = await Arena.open({ isTimed: false });
-});
-after(() => arena?.[Symbol.asyncDispose]());
 
-describe("a swarm with a running load", () => {
+describe("a swarm with a running load", { skip: MemoryCgroup.skip() }, () => {
+  before(async () => {
+    arena = await Arena.open({ isTimed: false });
+  });
+  after(() => arena?.[Symbol.asyncDispose]());
+
   it("is unaffected by concurrent attacks", async () => {
     const metrics = await arena.endures("all at once", async () => {
       const sent = await Promise.all(ATTACKS.map(([attack, frames]) => attack(arena, frames)));
@@ -41,4 +43,6 @@ describe("a swarm with a running load", () => {
       assert.ok(all(name) > 0, `${name} counts what was refused`);
     }
   });
+
+  it("returns the memory afterwards", () => arena.fallsBack());
 });

@@ -1,22 +1,27 @@
-// Starts three agent processes that load a small local server, which counts requests, and reads their state over the
-// API.
+// Starts three agents with the least memory that `up` gives, and reads their state over the API. They load a small local
+// server, which counts requests.
 
+import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess } from "../../node/cli/local/spawn-agents.ts";
-import { AgentProcesses } from "../support/agents.ts";
+import { MIB } from "../../node/budget/sizes.ts";
+import { MIN_MEMORY_MIB } from "../../node/cli/cluster/settings.ts";
+import { MALLOC } from "../../node/cli/heap.ts";
 import { temporaryFolder } from "../support/cli.ts";
+import { MemoryCgroup } from "../support/memory-cgroup.ts";
+import { MAIN } from "../support/program.ts";
 
 /** The rate of the test load, in arrivals per second. */
-export const RATE = 30;
+export const RATE = 300;
 const AGENTS = 3;
 
 export interface Metrics {
-  readonly rssBytes: number;
   /** The total time in which a main-thread timer that fell due would have fired over 100 ms late. */
   readonly lateMs: number;
   readonly framesRefused: number;
@@ -26,10 +31,16 @@ export interface Metrics {
   readonly peersRefused: number;
 }
 
+interface Victim {
+  readonly cgroup: MemoryCgroup;
+  readonly apiUrl: string;
+  readonly listen: string;
+}
+
 export class VictimSwarm {
   readonly key: Uint8Array;
-  readonly agents: AgentProcess[] = [];
-  readonly #processes = new AgentProcesses();
+  readonly agents: Victim[] = [];
+  readonly #cgroups: MemoryCgroup[] = [];
   readonly #folder = temporaryFolder();
   readonly #server: Server;
   hits = 0;
@@ -54,14 +65,9 @@ export class VictimSwarm {
     const { port } = swarm.#server.address() as AddressInfo;
     const keyFile = join(swarm.#folder, "swarm.key");
     writeFileSync(keyFile, swarm.key, { mode: 0o600 });
-    const flags = ["--workers", "1", "--log-level", "error", "--swarm-key", keyFile];
-    const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --import=${new URL("late-timers.mjs", import.meta.url)}`;
-    const envOf = (i: number) => ({ ...process.env, NODE_OPTIONS, LATE_TIMERS_FILE: swarm.#lateFileOf(i) });
-    const start = (i: number, join: string[]) =>
-      swarm.#processes.start({ env: envOf(i), name: `agent-${i}`, join, flags });
-    agents.push(await start(0, []));
-    const others = Array.from({ length: AGENTS - 1 }, (_, i) => start(i + 1, [agents[0]!.listen]));
-    agents.push(...(await Promise.all(others)));
+    agents.push(await swarm.#startAgent(0, "--swarm-key", keyFile));
+    for (let i = 1; i < AGENTS; i++)
+      agents.push(await swarm.#startAgent(i, "--swarm-key", keyFile, "--join", agents[0]!.listen));
     await swarm.#until("all agents have a share", async () => {
       const lists = await Promise.all(agents.map((_, i) => swarm.members(i)));
       return lists.every((list) => list.length === AGENTS && list.every(({ share }) => share > 0.3));
@@ -76,6 +82,26 @@ scenarios:
     swarm.run = ((await published.json()) as { run: string }).run;
     await swarm.#until("the run has started", async () => swarm.hits > RATE);
     return swarm;
+  }
+
+  async #startAgent(i: number, ...flags: string[]): Promise<Victim> {
+    const cgroup = new MemoryCgroup(MIN_MEMORY_MIB * MIB);
+    this.#cgroups.push(cgroup);
+    const args = `agent --name agent-${i} --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --history-runs 0 --log-level error --json`;
+    const NODE_OPTIONS = `--import=${new URL("late-timers.mjs", import.meta.url)}`;
+    // An agent leaves when its IPC channel closes, so none outlives a test that is killed.
+    const child = spawn(...cgroup.command([process.execPath, MAIN, ...args.split(" "), ...flags], 20_000), {
+      env: { ...process.env, ...MALLOC, NODE_OPTIONS, LATE_TIMERS_FILE: this.#lateFileOf(i) },
+      stdio: ["ignore", "pipe", "inherit", "ipc"],
+    });
+    const { api, listen } = JSON.parse((await once(createInterface(child.stdout), "line"))[0]);
+    return { cgroup, apiUrl: api, listen };
+  }
+
+  /** Returns the requests that the agents have given up or not started, as they do when their memory is short. */
+  async shed(): Promise<number> {
+    const { requests, iterations } = await this.#get(0, `/api/v1/runs/${this.run}`);
+    return requests.failed + (iterations.dropped.no_connection ?? 0);
   }
 
   async members(agent: number): Promise<{ id: string; name: string; state: string; weight: number; share: number }[]> {
@@ -113,7 +139,6 @@ scenarios:
           return Number(line.split(" ")[1]);
         };
         return {
-          rssBytes: read("process_resident_memory_bytes"),
           lateMs: readFileSync(this.#lateFileOf(i), "utf8")
             .split("\n")
             .reduce((sum, line) => sum + Number(line), 0),
@@ -134,7 +159,7 @@ scenarios:
   }
 
   async stop(): Promise<void> {
-    await this.#processes.killAll();
+    await Promise.all(this.#cgroups.map((cgroup) => cgroup.remove()));
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
   }
