@@ -256,7 +256,7 @@ describe("an agent that is too slow", () => {
     }
     const { min, max } = watched(swarm, 5000);
     assert.ok(max <= 1 + 1e-6 && min >= 1 - 1e-6, `${min} to ${max}`);
-    const kept = 0.6 * 0.95;
+    const kept = 0.6 * 0.9;
     assert.ok(
       Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / 3) < 1e-3,
       String(swarm.of("c").offered(swarm.nowMs)),

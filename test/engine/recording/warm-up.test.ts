@@ -8,7 +8,6 @@ import { WarmUp } from "../../../node/engine/recording/warm-up.ts";
 import { readingsOfRun } from "../../../node/metrics/catalogue/run-readings.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { quantile } from "../../../node/metrics/sketch.ts";
-import { requiredLevel } from "../../../node/plan/required-level.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
 const PLAIN = planOf("http://127.0.0.1", scenario(rate(1, 1, 20_000), [step("/")]));
@@ -70,13 +69,6 @@ test("the exported metrics are those of a run without a warm-up", () => {
       .sort();
   });
   assert.deepEqual(withIt, without);
-});
-
-test("only a plan with a warm-up needs newer agents", () => {
-  assert.deepEqual(
-    [PLAIN, PLAN].map((plan) => requiredLevel(plan).level > 6),
-    [false, true],
-  );
 });
 
 test("a crash in the warm-up counts for the run, unlike a failed request", () => {

@@ -8,7 +8,6 @@ import { describe, it } from "node:test";
 import "../../../../node/tools/table.ts";
 import { load } from "../../../../node/loader/load.ts";
 import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START, unpacked } from "../../../../node/plan/own-files.ts";
-import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { installedPackages } from "../../../../node/tools/locust/runtime/workspace.ts";
 import { LOCUST_1, LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
 import { installed, PACKAGES, virtualPythonIn } from "../command/packages.ts";
@@ -50,7 +49,7 @@ for (const [title, { python, skip }] of Object.entries({ "Locust 2": LOCUST_2, "
     { skip },
     async () => {
       const { sentTo } = await loadedWith("import greeter, copied, requests", { python, inTask: "import late" });
-      const { names, filesOf, plan, warnings } = await sentTo();
+      const { names, filesOf, warnings } = await sentTo();
       const others = ["client", "company-other", "large", "models", "modern", "signer", "unused"];
       const imported = [atStart("simplejson"), "company-words", "copied", "greeter", "late"];
       assert.deepEqual(names, [...imported, ...others, atStart("faulty"), atStart("tenant")].sort());
@@ -61,7 +60,6 @@ for (const [title, { python, skip }] of Object.entries({ "Locust 2": LOCUST_2, "
       const metadata = ["METADATA", "WHEEL"].map((name) => `greeter-1.0.dist-info/${name}`);
       const code = ["greeter/__init__.py", "greeter/data/word.txt"];
       assert.deepEqual(filesOf("greeter"), [...metadata, ...code, "greeter-1.0.dist-info/RECORD"]);
-      assert.ok(requiredLevel(plan).level >= 7);
     },
   );
 
