@@ -6,6 +6,7 @@
 import type { Snapshot } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
 import type { Holds } from "../plan/schedule/moving-vus.ts";
+import type { WithRanges } from "../plan/schedule/pools.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Pass, VuEvent } from "../plan/schedule/vu-passing.ts";
@@ -137,7 +138,7 @@ export type In =
       readonly seriesAfter?: string | undefined;
     }
   /** This agent's load engine sends a report about once a second during a run. */
-  | { readonly kind: "report"; readonly snapshot: Snapshot }
+  | { readonly kind: "report"; readonly snapshot: Snapshot & WithRanges }
   /** The load engine reports the VUs that it still runs although they have left this agent's stripe. */
   | { readonly kind: "holds"; readonly run: RunId; readonly holds: Holds }
   | VuEvent

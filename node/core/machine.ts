@@ -4,6 +4,7 @@
 // that the parts have put into the outbox. The last effect may ask for a wake-up, which is the only timer.
 
 import type { Snapshot } from "../metrics/results.ts";
+import type { WithRanges } from "../plan/schedule/pools.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
 import type { ToolFields } from "./aggregation/tools.ts";
 import { Lateness } from "./agreement/failure-detector/lateness.ts";
@@ -321,11 +322,11 @@ export class SwarmMachine {
     return this.runs.merge({ ...run, control }, this.#nowMs) ?? run;
   }
 
-  #report(ofEngine: Snapshot): void {
+  #report(ofEngine: Snapshot & WithRanges): void {
     const run = this.runs.get(ofEngine.run);
     const snapshot = run && this.#assignments.handovers.report(run, ofEngine);
     if (!run || !snapshot) return;
-    if (!("ranges" in ofEngine) && !snapshot.done) this.#assignments.decisions.engineDied(run);
+    if (ofEngine.hasDied) this.#assignments.decisions.engineDied(run);
     const wasShort = this.#lateness.wasShortSince(this.#time.localMs(run.control.startAtMs ?? NEVER));
     const totals = wasShort ? { ...snapshot.totals, shortOfCpu: [this.self] } : snapshot.totals;
     this.#phases.report(run, { ...snapshot, totals }, this.#nowMs);

@@ -264,6 +264,20 @@ describe("an agent that is too slow", () => {
   });
 });
 
+describe("an agent whose lower rate nobody has acknowledged yet", () => {
+  it("keeps its share, unless its engine has died and so forgotten what it sent", () => {
+    const sends = [{}, { hasDied: true }].map((more) => {
+      const swarm = busy("abc");
+      const { run } = swarm.of("c").assignment!;
+      swarm.input("c", { kind: "report", snapshot: { ...snapshot("c", 1, { run }), ...more } });
+      swarm.partition("c");
+      swarm.input("c", { kind: "scale", token: 2, run, factor: 0.5 });
+      return swarm.of("c").assignment!.segments.every(({ stripe }) => stripe.width > 0);
+    });
+    assert.deepEqual(sends, [true, false]);
+  });
+});
+
 describe("a stalled agent", () => {
   /**
    * Returns the frames that `b`, one of three agents, sends around a stall of twice the silence timeout. `first` is its

@@ -87,7 +87,7 @@ export class Handovers {
    * Takes the iteration ranges out of an engine's snapshot and returns the rest for the swarm. An idle engine is marked
    * as done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
-  report(run: RunRecord, { ranges, ...ofEngine }: Snapshot & WithRanges): Snapshot | null {
+  report(run: RunRecord, { ranges, hasDied: _hasDied, ...ofEngine }: Snapshot & WithRanges): Snapshot | null {
     const snapshot = this.#oldBacklogs.addTo(ofEngine);
     if (snapshot.done) this.hold(run, NOTHING_HELD);
     if (!this.#hasRanges(run)) return snapshot;

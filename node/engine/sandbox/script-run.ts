@@ -169,7 +169,7 @@ export class ScriptRun {
       listener.onAbort?.(this.#run, `the script's process kept ending (${why})`, true);
       return this.#giveUp(load);
     }
-    listener.onSnapshot(load.results.snapshot(clock.nowMs(), false));
+    listener.onSnapshot({ ...load.results.snapshot(clock.nowMs(), false), hasDied: true });
   }
 
   #giveUp(load: Load): void {

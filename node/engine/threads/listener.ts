@@ -3,12 +3,13 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
+import type { WithRanges } from "../../plan/schedule/pools.ts";
 import type { VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine } from "../resources.ts";
 
 export interface EngineListener {
-  onSnapshot(s: Snapshot): void;
+  onSnapshot(s: Snapshot & WithRanges): void;
   /** Receives the final measurements of a run when it has finished. */
   onFinished?(measured: Measured): void;
   /** Reports the VUs that still run here although they have left this agent's stripe. */

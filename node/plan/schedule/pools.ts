@@ -75,9 +75,11 @@ export interface RangeReport {
   readonly isIdle: boolean;
 }
 
-/** The load engine attaches its `RangeReport` to a snapshot of the results in this field. */
+/** The load engine attaches these to a snapshot of the results. They never leave the agent. */
 export interface WithRanges {
   readonly ranges?: RangeReport | undefined;
+  /** True in the report that follows the death of the engine's process, which has taken its ranges and its schedule along. */
+  readonly hasDied?: true;
 }
 
 const pools = new WeakMap<Plan, readonly Pool[]>();

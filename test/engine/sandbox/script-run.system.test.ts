@@ -95,6 +95,7 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     assert.equal(target.seen.filter((url) => url === "/once").length, 1);
     for (const one of totals.scenarios) assert.equal(one.started, one.completed + one.interrupted);
     assert.ok(run.snapshots.every(({ sequence }, i) => sequence === i + 1));
+    assert.equal(run.snapshots.filter(({ hasDied }) => hasDied).length, 1);
   });
 
   it("sends nothing while the lease has lapsed", async () => {
