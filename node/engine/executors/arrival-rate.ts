@@ -274,7 +274,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     return lateMs > this.#limitMs || (lateMs > ON_TIME_MS && (nowMs >= this.#hardEndMs || atMs < this.#expiredUntilMs));
   }
 
-  #vuStateFor(arrival: Arrival, nowMs: number): VuState {
+  #vuStateFor(arrival: Due, nowMs: number): VuState {
     const { k, atMs } = arrival;
     if (this.#ownVus() === 0 || (atMs < this.#stripeAtMs && this.#vus.hasMoved?.(k) === true)) return "none";
     const state = this.#hasSlot() ? this.#vus.stateFor(k) : "busy";
@@ -282,6 +282,9 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (state === "elsewhere") {
       if (this.#areVusTooFew(arrival)) return "busy";
       if (this.#options.moves?.awaitsReports(nowMs) === true) return "unknown";
+      // A new thread cannot tell yet whether the VUs are too few. If they are, arrivals that wait would crowd a later second.
+      const mayBeTooFew = !this.#demand?.hasSample && !arrival.isOverdue && this.#connectionOf(k) === null;
+      if (mayBeTooFew && nowMs - atMs >= ON_TIME_MS / 2) return "busy";
       const movedAtMs = this.#segments.findLast(({ fromMs }) => fromMs <= nowMs)?.fromMs ?? nowMs;
       // Its last owner does not notice at once that the iteration has ended.
       return nowMs < Math.max(movedAtMs + MAX_MOVE_MS, atMs + MAX_CHECK_MS) ? "delayed" : "busy";

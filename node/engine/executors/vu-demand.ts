@@ -38,6 +38,11 @@ export class VuDemand {
   endedMs = 0;
   hasRunOut = false;
 
+  /** True once an iteration has ended. Until then, nothing is known about their duration. */
+  get hasSample(): boolean {
+    return this.#ended > 0;
+  }
+
   onPause(forMs: number): void {
     this.#pausedMs += forMs;
   }
