@@ -1,7 +1,7 @@
 // Runs a trial on a simulated swarm, and compares what the target received with the model of one k6.
 //
 // A swarm may send 1 % more than that k6, plus one iteration for each VU and one for each that is interrupted. Unless
-// an agent crashes, it must send 95 % of k6's load, less what was due during pauses. With VUs to spare and one pause of
+// an agent crashes, it must send 95 % of k6's load, rounded down, less what was due during pauses. With VUs to spare and one pause of
 // up to 0.7 s, it must send all of it.
 
 import { MAX_MOVE_MS } from "../../node/budget/limits.ts";
@@ -63,7 +63,7 @@ export function compare(trial: Trial): Comparison {
       `too many: ${sent} were sent, and the model sends ${model}`,
     ],
     [
-      hasCrash || sent >= MIN_FRACTION * fewest - missed - lost,
+      hasCrash || sent >= Math.floor(MIN_FRACTION * fewest) - missed - lost,
       `too few: ${sent} were sent, and the model sends ${model}`,
     ],
     [duplicates + vuFindings(world.target, vus, 0, 0).twice === 0, "twice: an iteration or a VU ran twice"],
