@@ -5,7 +5,7 @@ import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { ARRIVALS_LEAD_MS } from "../../node/budget/limits.ts";
 import { LoadswarmError } from "../../node/common/errors.ts";
-import { WARMUP_LEAD_MS } from "../../node/engine/threads/precompile/precompile-plan.ts";
+import { PRECOMPILE_LEAD_MS } from "../../node/engine/threads/precompile/precompile-plan.ts";
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
@@ -55,7 +55,7 @@ test("asks for a lead time for arrivals, for a longer one at a high rate, and fo
   assert.deepEqual([vus, rate(10, 10, 1000), rate(20_000, 20_000, 1000)].map(leadOf), [
     0,
     ARRIVALS_LEAD_MS,
-    WARMUP_LEAD_MS,
+    PRECOMPILE_LEAD_MS,
   ]);
 });
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { referenceTo, SETUP_FILE_KEY } from "../../../node/common/setup-file.ts";
 import { NO_INPUTS } from "../../../node/engine/resources.ts";
-import { needsWarmup, warmupOf } from "../../../node/engine/threads/precompile/precompile-plan.ts";
+import { needsPrecompiling, precompilePlanOf } from "../../../node/engine/threads/precompile/precompile-plan.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";
 import { assignmentOf, startEngine, startTarget, swarmNow } from "../support.ts";
@@ -57,8 +57,8 @@ it("a renewal sees a result of setup that is in a file, and names the credential
 it("the warm-up reaches neither the target nor its proxy", async () => {
   await using target = await startTarget(answer);
   const plan = planAt(target.url, FAST, { proxy: target.url });
-  assert.ok(needsWarmup(plan, 1));
-  compileFlows(warmupOf(plan, 1, "http://127.0.0.1:1"), INPUTS);
+  assert.ok(needsPrecompiling(plan, 1));
+  compileFlows(precompilePlanOf(plan, 1, "http://127.0.0.1:1"), INPUTS);
   await using run = startEngine({ inputsOf: () => INPUTS });
   await run.startThreads();
   // The run has no share from its second microsecond on, so at most its first arrival is sent.
@@ -74,5 +74,5 @@ it("the warm-up has no unique table to use up", () => {
     ...planAt("http://127.0.0.1:1", FAST),
     data: { users: { fields: ["a"], rows: [["1"]], order: "unique" } },
   };
-  assert.equal(warmupOf(plan, 1, "http://127.0.0.1:2").data.users.order, undefined);
+  assert.equal(precompilePlanOf(plan, 1, "http://127.0.0.1:2").data.users.order, undefined);
 });
