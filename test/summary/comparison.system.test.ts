@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { type Change, compare } from "../../node/summary/comparing/comparison.ts";
+import type { Change } from "../../node/core/summary-type.ts";
+import { compare } from "../../node/summary/comparing/comparison.ts";
 import { fullSummary } from "./summaries.ts";
 
 /** The state of a Lehmer random number generator, which makes the synthetic runs reproducible. */
