@@ -117,7 +117,8 @@ it("writes periods that add up to the run, and shows them as a page in which nam
 });
 
 it("the page of a report claims no pass, because the file does not say whether ensure held", async () => {
-  const file = write("fine.json", JSON.stringify({ aggregate: { counters: { "vusers.created": 1 } } }));
+  const counters = { "vusers.created": 1, "vusers.completed": 1, "http.requests": 1 };
+  const file = write("fine.json", JSON.stringify({ aggregate: { counters } }));
   assert.equal((await runCli(["artillery", "report", file])).code, 0);
   const page = readFileSync(`${file}.html`, "utf8");
   assert.match(page, /INCOMPLETE[^]*whether ensure held/);
