@@ -5,8 +5,8 @@ import { describe, it } from "node:test";
 import { checkPlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
 import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
 import { idAtStart, type PlanAtStart, stopBeforeStart } from "../../node/agent/stop-at-start.ts";
-import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/common/diagnostic.ts";
+import { parsePlan } from "../../node/plan/parse.ts";
 import "../../node/tools/table.ts";
 
 function planOf(minAgents: number, duration = "1s"): PlanAtStart {
