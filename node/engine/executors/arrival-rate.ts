@@ -161,7 +161,9 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   retarget({ factors, segments, endAtMs, hardEndMs }: Retarget): void {
-    this.#curve = curveOf(scaled(this.#options.executor, factors));
+    const { executor, clock } = this.#options;
+    this.#curve = curveOf(scaled(executor, factors));
+    this.#schedule.skipRenumbered(this.#curve, clock.swarmOf(clock.monotonicMs()));
     this.#schedule.retarget(segments, this.#curve);
     this.#segments = mergeSegments(this.#segments, segments);
     this.#spreadMs = this.#segments.find(({ stripe }) => isSpread(stripe))?.fromMs ?? Number.POSITIVE_INFINITY;

@@ -180,6 +180,16 @@ export class OwnArrivals {
     this.#enter(0);
   }
 
+  /**
+   * Call this before `retarget` with a curve that may differ before `nowMs`. Such a curve gives other times to numbers that
+   * were due already, and so perhaps another owner. Their former owner may have sent them, so they are skipped.
+   */
+  skipRenumbered(curve: RateCurve, nowMs: number): void {
+    const elapsedMs = nowMs - this.#startAtMs;
+    const dueK = this.#curve.firstAtOrAfter(elapsedMs);
+    if (curve.firstAtOrAfter(elapsedMs) !== dueK) this.#passedK = Math.max(this.#passedK, Math.min(dueK, this.#k));
+  }
+
   /** Permanently skips all unconsumed arrivals that are due before swarm time `swarmMs`. */
   skipUntil(swarmMs: number): void {
     this.#skippedUntilMs = Math.max(this.#skippedUntilMs, swarmMs);

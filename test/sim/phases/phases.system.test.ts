@@ -15,8 +15,9 @@ function check(trial) {
   assert.deepEqual(violationsOf(trial, outcome), [], JSON.stringify(outcome.struck));
 }
 
-// In seed 104, an agent comes back with iterations of a predecessor just as the follower starts.
-for (const seed of seedsOf("1-30,104", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
+// In seed 104, an agent comes back with iterations of a predecessor just as the follower starts. In seed 852, a
+// higher rate becomes known after it has begun, and gives numbers that were sent to other threads.
+for (const seed of seedsOf("1-30,104,852", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
 
 for (const trigger of ["proposed", "agreed"])
   for (const seed of seedsOf("1-4", "1-100"))
