@@ -128,9 +128,8 @@ describe("executors", { concurrency: 2 }, () => {
   }
 
   itNightly("a rate that the generator cannot reach exits with 111, and the series shows why", async () => {
-    // This rate leaves each thread 5 ns per arrival, which no machine can even count. With the default `lateLimit`, arrivals
-    // would only wait during the run's one second, which then counts as strained.
-    const options = "executor: constant-arrival-rate, rate: 400000000, duration: 50ms, maxVUs: 20, lateLimit: 50ms";
+    // This rate leaves each thread 5 ns per arrival, which no machine can even count.
+    const options = "executor: constant-arrival-rate, rate: 400000000, duration: 50ms, maxVUs: 20";
     const outcome = await runScenario("too-fast", options);
     assertHonest(outcome);
     const { iterations, generator, series } = outcome.summary;
