@@ -1,8 +1,8 @@
 // Runs a trial on a simulated swarm, and compares what the target received with the model of one k6.
 //
 // A swarm may send 1 % more than that k6, plus one iteration for each VU and one for each that is interrupted. Unless
-// an agent crashes, it must send 95 % of k6's load, rounded down, less what was due during pauses. With VUs to spare and one pause of
-// up to 0.7 s, it must send all of it.
+// an agent crashes, it must send 95 % of k6's load, rounded down, less what was due during pauses. With VUs to spare
+// and one pause of up to 0.7 s, it must send all of it.
 
 import { MAX_MOVE_MS } from "../../node/budget/limits.ts";
 import type { Summary } from "../../node/core/summary-type.ts";

@@ -285,6 +285,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
       if (this.#areVusTooFew(arrival)) return "busy";
       if (this.#options.moves?.awaitsReports(nowMs) === true) return "unknown";
       // A new thread cannot tell yet whether the VUs are too few. If they are, arrivals that wait would crowd a later second.
+      // So they wait for half of `ON_TIME_MS`, which leaves the other half for passing them on.
       const mayBeTooFew = !this.#demand?.hasSample && !arrival.isOverdue && this.#connectionOf(k) === null;
       if (mayBeTooFew && nowMs - atMs >= ON_TIME_MS / 2) return "busy";
       const movedAtMs = this.#segments.findLast(({ fromMs }) => fromMs <= nowMs)?.fromMs ?? nowMs;

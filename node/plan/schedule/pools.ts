@@ -78,7 +78,7 @@ export interface RangeReport {
 /** The load engine attaches these to a snapshot of the results. They never leave the agent. */
 export interface WithRanges {
   readonly ranges?: RangeReport | undefined;
-  /** True in the report that follows the death of the engine's process, which has taken its ranges and its schedule along. */
+  /** True in the report after the engine's process has died. Its replacement does not know what was already sent. */
   readonly hasDied?: true;
 }
 
