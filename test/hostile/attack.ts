@@ -44,7 +44,9 @@ export class Arena implements AsyncDisposable {
       // Agents grow by about 20 MB in their first minute of link churn. A first link keeps that out of the measurement.
       await Promise.all(swarm.agents.map((_, at) => linkOnce(swarm, at, isTimed ? 1000 : 200)));
       const beforeMiB = usedMiB(swarm);
-      // The timers that this delays must not count against the first attack.
+      // An agent loads the code for its metrics when they are first read.
+      await swarm.metrics();
+      // The timers that all this delays must not count against the first attack.
       await sleep(SETTLE_MS);
       return new Arena(swarm, beforeMiB, isTimed);
     } catch (cause) {

@@ -5,11 +5,10 @@ import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
-import { createServer, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { Worker } from "node:worker_threads";
 import { MIB } from "../../node/budget/sizes.ts";
 import { MIN_MEMORY_MIB } from "../../node/cli/cluster/settings.ts";
 import { MALLOC } from "../../node/cli/heap.ts";
@@ -20,6 +19,16 @@ import { MAIN } from "../support/program.ts";
 /** The rate of the test load, in arrivals per second. */
 export const RATE = 300;
 const AGENTS = 3;
+
+/** The target has its own thread, because an attack can keep the test's event loop from turning for many seconds. */
+const TARGET = `
+  const { parentPort, workerData: hits } = require("node:worker_threads");
+  const server = require("node:http").createServer((_request, response) => {
+    Atomics.add(hits, 0, 1);
+    response.end();
+  });
+  server.listen(0, "127.0.0.1", () => parentPort.postMessage(server.address().port));
+`;
 
 export interface Metrics {
   /** The total time in which a main-thread timer that fell due would have fired over 100 ms late. */
@@ -42,16 +51,16 @@ export class VictimSwarm {
   readonly agents: Victim[] = [];
   readonly #cgroups: MemoryCgroup[] = [];
   readonly #folder = temporaryFolder();
-  readonly #server: Server;
-  hits = 0;
+  readonly #hits = new Int32Array(new SharedArrayBuffer(4));
+  readonly #target = new Worker(TARGET, { eval: true, execArgv: [], workerData: this.#hits });
   run = "";
 
   private constructor() {
     this.key = new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${randomBytes(32).toString("hex")}`);
-    this.#server = createServer((_request, response) => {
-      this.hits++;
-      response.end();
-    });
+  }
+
+  get hits(): number {
+    return Atomics.load(this.#hits, 0);
   }
 
   /**
@@ -61,8 +70,7 @@ export class VictimSwarm {
   static async start(seconds: number): Promise<VictimSwarm> {
     const swarm = new VictimSwarm();
     const { agents } = swarm;
-    await new Promise<void>((resolve) => swarm.#server.listen(0, "127.0.0.1", resolve));
-    const { port } = swarm.#server.address() as AddressInfo;
+    const [port] = await once(swarm.#target, "message");
     const keyFile = join(swarm.#folder, "swarm.key");
     writeFileSync(keyFile, swarm.key, { mode: 0o600 });
     agents.push(await swarm.#startAgent(0, "--swarm-key", keyFile));
@@ -160,8 +168,7 @@ scenarios:
 
   async stop(): Promise<void> {
     await Promise.all(this.#cgroups.map((cgroup) => cgroup.remove()));
-    this.#server.closeAllConnections();
-    await new Promise((resolve) => this.#server.close(resolve));
+    await this.#target.terminate();
   }
 
   #lateFileOf(agent: number): string {
