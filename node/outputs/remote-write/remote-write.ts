@@ -135,6 +135,8 @@ export class RemoteWrite {
       const { collect, now } = this.#options;
       const histograms = this.#histograms;
       this.#pushes++;
+      // The counters are read first, and the rest can take long on a busy machine. A later time would distort their rate.
+      const atMs = now();
       const all = collect();
       // A classic histogram takes 14 series, so drop the per-request histograms and keep only the per-scenario ones.
       const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
@@ -142,7 +144,7 @@ export class RemoteWrite {
       this.#keepEndedRuns(admitted);
       const isComplete = !this.#sender.isThrottled || this.#isLeaving || this.#pushes % PUSHES_PER_DETAIL === 0;
       this.#last = { readings: admitted, isComplete };
-      this.#sender.enqueue(this.#table.step(admitted, now(), isComplete ? undefined : DETAILED_METERS), true);
+      this.#sender.enqueue(this.#table.step(admitted, atMs, isComplete ? undefined : DETAILED_METERS), true);
     });
   }
 
