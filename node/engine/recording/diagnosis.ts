@@ -44,6 +44,11 @@ export class RunDiagnosis {
       return { ...signs, verdict: verdictOf(signs) };
     });
   }
+
+  /** Returns true if a thread has missed iterations since the last sample. */
+  hasMissedMore(arenas: readonly Arena[]): boolean {
+    return arenas.some((arena, index) => arena.ledger().missed > (this.#samples[index]?.ledger.missed ?? 0));
+  }
 }
 
 function signsOf(now: Sample, before: Sample | undefined): ThreadLoad {

@@ -104,6 +104,11 @@ export class RunReport {
     this.#recent?.add(this.#arenas, this.#overall, GENERATOR_VERDICTS[verdict]!, atMs);
   }
 
+  /** Returns true if the threads have missed iterations that no diagnosis has seen. */
+  hasMissedMore(arenas: readonly Arena[]): boolean {
+    return this.#diagnosis.hasMissedMore(arenas);
+  }
+
   /**
    * Returns the results up to swarm time `atMs`. Starts, drops, requests and failures are attributed to the interval in
    * which they happened.

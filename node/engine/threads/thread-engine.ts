@@ -60,8 +60,8 @@ const SAMPLE_DELAY_MS = 5;
  */
 const REPORT_SPREAD_MS = 900;
 /**
- * The last partial second of a run is diagnosed only if it lasted this long, or if it was the whole run. A shorter
- * period is not meaningful.
+ * The last partial second of a run is diagnosed only if it lasted this long, was the whole run, or missed iterations. A
+ * thread's utilization in a shorter period is not meaningful.
  */
 const MIN_DIAGNOSED_MS = 500;
 
@@ -476,7 +476,9 @@ export class ThreadEngine {
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;
     const isWholeRun = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
-    if (isWholeRun || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
+    // Overdue arrivals wait before they expire, so they can be missed after the diagnosis of the run's last second.
+    const hasMissedMore = run.report.hasMissedMore(run.parts.map(({ arena }) => arena));
+    if (isWholeRun || hasMissedMore || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
     this.#reportNow(run);
   }
 
