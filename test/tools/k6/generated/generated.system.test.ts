@@ -18,7 +18,7 @@ import { violationsOf } from "./properties.ts";
 import { generate } from "./script.ts";
 import { startTarget } from "./target.ts";
 
-const SEEDS = seedsOf("2,51", "1-60");
+const SEEDS = seedsOf("2", "1-60");
 const k6Missing =
   spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
 

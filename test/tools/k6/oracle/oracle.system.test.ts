@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { EXIT } from "../../../../node/common/errors.ts";
 import { loadswarmWith } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
+import { IS_NIGHTLY } from "../../../support/nightly.ts";
 import { goldenFile, NAMES, outcomeOf, SCRIPTS, SECRETS, type Tool } from "./outcome.ts";
 
 /** A stall can take enough VU time from these scripts to give exit code 111, which k6 does not have. */
@@ -59,5 +60,6 @@ function compare(name: string) {
 }
 
 describe("a script does what it does under k6", { concurrency: 3 }, () => {
-  for (const name of NAMES) compare(name);
+  // .ci/run has time for every other script.
+  for (const name of NAMES.filter((_, i) => IS_NIGHTLY || i % 2 === 0)) compare(name);
 });

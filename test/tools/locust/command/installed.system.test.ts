@@ -122,7 +122,7 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
-  it("ends a search for the breaking point for such an import", async () => {
+  itNightly("ends a search for the breaking point for such an import", async () => {
     const { code, output } = await run(
       `breakpoint misses.py --rate 1 --max-rate 2 --step-duration 20s --target HOST ${to}`,
     );
@@ -130,7 +130,7 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
-  it("gives each user the wait that makes constant_total_ips a total", async () => {
+  itNightly("gives each user the wait that makes constant_total_ips a total", async () => {
     const { code, received, output } = await run(`${LOCUST} paced.py -u 6 -i 6 --expect-workers 3 ${to}`);
     // Six users make ten iterations a second if each waits 0.6 s.
     assert.deepEqual([code, received], [0, Array(6).fill("GET /6")], output);
@@ -181,10 +181,13 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.equal(code, 3, output);
   });
 
-  it("ends after --iterations if the file does not import the plug-in, and most processes have no user", async () => {
-    const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
-    assert.deepEqual([code, received.length], [0, 7], output);
-  });
+  itNightly(
+    "ends after --iterations if the file does not import the plug-in, and most processes have no user",
+    async () => {
+      const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
+      assert.deepEqual([code, received.length], [0, 7], output);
+    },
+  );
 });
 
 it("locust-plugins decides the kind of master only if the test uses it", WITH_USER_PACKAGES, async () => {
