@@ -42,7 +42,7 @@ export interface LinkEvents {
   /** Returns how many milliseconds reading from this peer must pause after a frame of this size. */
   waitMs(peer: string, sizeBytes: number): number;
   /** Returns true if the frames that are still unread when a connection to this peer has closed should be discarded. */
-  discardsUnread(peer: string): boolean;
+  discardsUnread(peer: string, closedForMs: number): boolean;
   /** Called when a peer's stream contained bytes that cannot be a frame. */
   malformed(peer: string, cause: MalformedStream): void;
 }
@@ -258,13 +258,16 @@ export class Links {
   async #receive(stream: Stream, connection: Connection): Promise<void> {
     const peer = connection.remotePeer.toString();
     batchWindowUpdates(stream);
+    let closedAtMs: number | undefined;
     try {
       await readFrames(stream, {
         enter: (sizeBytes) => this.#events.enter(peer, sizeBytes),
         frame: (bytes) => {
-          if (connection.status !== "open" && this.#events.discardsUnread(peer))
+          const nowMs = performance.now();
+          if (connection.status !== "open") closedAtMs ??= nowMs;
+          if (closedAtMs !== undefined && this.#events.discardsUnread(peer, nowMs - closedAtMs))
             throw new Error("the connection has closed");
-          this.#heardAtMs.set(connection, performance.now());
+          this.#heardAtMs.set(connection, nowMs);
           return this.#events.frame(peer, bytes);
         },
         waitMs: (sizeBytes) => this.#events.waitMs(peer, sizeBytes),

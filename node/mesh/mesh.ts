@@ -6,6 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promi
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { LoadswarmError } from "../common/errors.ts";
+import { returnFreedMemory } from "../common/own-memory.ts";
 import type { Frame } from "../core/frame.ts";
 import { needsRelay, publicAddressOf } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
@@ -44,6 +45,16 @@ export interface MeshOptions {
 
 /** The maximum number of frames queued for a link that is still being dialled. */
 const MAX_WAITING_FRAMES = 64;
+/**
+ * A non-member's frames are read for this long after its connection has closed. Its limits are not enough for that, because
+ * they count CPU time, which an agent on a busy machine does not get.
+ */
+const MAX_UNREAD_MS = 1000;
+/**
+ * The memory that a flood has used is returned once no non-member has disconnected for this long. Doing so regularly would
+ * hold up the load threads for nothing.
+ */
+const AFTER_FLOOD_MS = 10_000;
 /** How often queued frames are checked for whether a connection still exists that could become their link. */
 const LINK_POLL_MS = 500;
 
@@ -74,6 +85,7 @@ export class Mesh implements Network {
   readonly #largeFrames = new LargeFrames();
   readonly #signed: SignedMembers;
   readonly #traffic = new Traffic();
+  #afterFlood: NodeJS.Timeout | undefined;
   #refusedFrames = 0;
   #droppedMessages = 0;
   #repeatedMessages = 0;
@@ -95,12 +107,13 @@ export class Mesh implements Network {
     this.addresses = withAdvertised(advertisedAddresses(host.getMultiaddrs().map(String)), options.advertise ?? null);
     this.#links = new Links(host, {
       up: (peer) => this.#up(peer),
-      down: (peer) => this.#events?.linkDown(peer),
+      down: (peer) => this.#down(peer),
       enter: (peer, sizeBytes) => (this.#isMember(peer) ? null : this.#largeFrames.enter(sizeBytes)),
       frame: (peer, bytes) => this.#frame(peer, bytes),
       waitMs: (peer, sizeBytes) => limits.frame(peer, sizeBytes, performance.now()),
       // Only open connections are limited in number, so the delayed frames of closed ones would pile up without bound.
-      discardsUnread: (peer) => !this.#wasMember(peer) && limits.isOverLimit(peer, performance.now()),
+      discardsUnread: (peer, closedForMs) =>
+        !this.#wasMember(peer) && (closedForMs > MAX_UNREAD_MS || limits.isOverLimit(peer, performance.now())),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
     const isMember = (peer: string): boolean => this.#isMember(peer);
@@ -228,6 +241,13 @@ export class Mesh implements Network {
     this.#dialer?.stop();
     await this.#links.closeAll();
     await this.#host.stop();
+  }
+
+  #down(peer: string): void {
+    this.#events?.linkDown(peer);
+    if (this.#wasMember(peer)) return;
+    clearTimeout(this.#afterFlood);
+    this.#afterFlood = setTimeout(returnFreedMemory, AFTER_FLOOD_MS).unref();
   }
 
   /** Sends a frame over an existing link. Returns false if there is no link to the peer. */

@@ -71,6 +71,20 @@ describe("a link closed on purpose", { concurrency: true }, () => {
   });
 });
 
+it("an agent that gets no CPU time gives up the frames of a non-member that has gone", async () => {
+  await using a = await startNode();
+  const b = await startNode({ join: [a.at] });
+  await linked(a, b);
+  a.frames.push = (one) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+    return Array.prototype.push.call(a.frames, one);
+  };
+  for (let i = 0; i < 900; i++) b.mesh.send(a.record, query(i));
+  await b.mesh.stop();
+  for (let read = -1; read < a.frames.length; await sleep(500)) read = a.frames.length;
+  assert.ok(a.frames.length > 0 && a.frames.length < 900, `${a.frames.length} frames were read`);
+});
+
 describe("a silently dead connection", { concurrency: true }, () => {
   for (const [what, fill] of [
     ["with no data in flight", 0],

@@ -4,7 +4,6 @@
 
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
-import { callSystem } from "./system-call.ts";
 
 /** The time between forced collections. Shorter runs never have one. A higher value would let more garbage pile up. */
 const INTERVAL_MS = 30_000;
@@ -70,11 +69,6 @@ export function withOneCollection<T>(compute: () => T): T {
 /** Collects all garbage, and returns the unused heap to the system. */
 export function shrinkHeap(): void {
   collector()({ type: "major", flavor: "last-resort" });
-}
-
-/** Makes glibc return the pages that ended threads have freed. It would keep those that lie below any block in use. */
-export function returnFreedMemory(): void {
-  if (process.platform === "linux") callSystem("libc.so.6", "malloc_trim", 0);
 }
 
 /**

@@ -3,6 +3,7 @@
 import { type Budget, SHEDDING_TEXTS } from "../../budget/budget.ts";
 import { FRESH_START_MS } from "../../budget/limits.ts";
 import type { OpenCounts } from "../../budget/open-count.ts";
+import { returnFreedMemory } from "../../common/own-memory.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
@@ -21,7 +22,6 @@ import { type Measured, RunReport } from "../recording/report.ts";
 import type { RunInputs } from "../resources.ts";
 import { countCrash } from "./crash-report.ts";
 import { NODE_LOOP, type Timers } from "./event-loop.ts";
-import { returnFreedMemory } from "./garbage.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
 import type { Notice, RunUpdate, ScenariosEndedMessage, ToWorker } from "./messages.ts";
