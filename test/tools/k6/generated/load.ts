@@ -91,9 +91,11 @@ export function loadViolationsOf({ scenario, hasTooFewVus }, seen, ofK6, hasMove
   const allowed = hasTooFewVus ? Math.max(edge, 0.05 * ofK6.iterations) : edge;
   // Until every VU has had an arrival, the one at the very end adds a VU.
   const slack = ofK6.iterations <= ofK6.vus.size ? 1 : 0;
+  // An arrival that starts late overlaps later ones. After a move, those of a thread wait while its VUs still run elsewhere.
+  const late = hasMoved ? 2 : 1;
   const properties = {
     "no more iterations run at once than there are VUs": seen.peak <= limit && Math.max(...seen.vus) <= limit,
-    "about as many iterations run at once as in k6": Math.abs(seen.peak - ofK6.peak) <= Math.max(1, ofK6.peak / 4),
+    "about as many iterations run at once as in k6": Math.abs(seen.peak - ofK6.peak) <= Math.max(late, ofK6.peak / 4),
     // While a VU is moving, an arrival may take one of those that k6 would not have needed.
     "k6's VUs are used": hasMoved
       ? seen.vus.size >= 0.8 * ofK6.vus.size - slack
