@@ -64,6 +64,14 @@ for (const [title, { python, skip }] of Object.entries({ "Locust 2": LOCUST_2, "
   );
 
 describe("a locustfile with packages", LOCUST_2, () => {
+  it("needs setuptools only if it imports it, although every start of Python loads a part of it", async () => {
+    const other = { setuptools: "1.0" };
+    const { sentTo } = await loadedWith("import late");
+    assert.deepEqual((await sentTo(other, 2 ** 20)).names, ["late", atStart("simplejson")].sort());
+    const importing = await loadedWith("import setuptools");
+    await assert.rejects(importing.sentTo(other, 2 ** 20), /the largest are setuptools/);
+  });
+
   it("has the same plan wherever they are installed, and an unchanged one if the agents have them", async () => {
     const { loaded, sentTo } = await loadedWith("import late, requests");
     const elsewhere = await loadedWith("import late, requests", { packages: folderWith(PACKAGES) });

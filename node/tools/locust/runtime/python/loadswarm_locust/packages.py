@@ -113,7 +113,8 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     """Describes each package that the agents lack, or have in another version (see loader/packages.ts)."""
     here = Installation(job["path"])
     named, loaded, shared = set(job["named"]), set(job["loaded"]), system_folders()
-    owners = here.owners_of(loaded)
+    # The .pth file of setuptools loads this module into every Python, which does not mean that the test uses setuptools.
+    owners = here.owners_of(loaded - {"_distutils_hack"})
     of_test = here.owners_of(named)
     locust = here.of_locust()
     # Of agents that cannot list their packages, it is only known that they have Locust.
