@@ -43,7 +43,7 @@ const PURE_FOLDERS = /^test\/(common|conventions|core|plan|sim|summary|wire|tool
 /**
  * - `simulated`: time is virtual or plays no part, so the file runs at the lowest priority.
  * - `functional`: the file uses real timers but judges no time, so it runs beside others.
- * - `real-time`: the file judges a time or a rate, so only simulated files run meanwhile.
+ * - `real-time`: the file judges a time or a rate, so no other test runs meanwhile.
  */
 export const KINDS = ["simulated", "functional", "real-time"] as const;
 export type Kind = (typeof KINDS)[number];

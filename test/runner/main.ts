@@ -1,5 +1,5 @@
 // Implements `npm test`, and with `--system` or `--nightly` the other two suites. The real-time tests run first, one by one.
-// The simulated ones have the lowest priority, and use the cores while other tests wait.
+// Functional tests often wait and leave the cores idle, so the simulated ones run beside them at the lowest priority.
 // Arguments name files, folders, groups or kinds. Other options, written as `--name=value`, go to `node --test`.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -179,10 +179,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
 if (chosen.some((file) => suiteOf(file) !== "quick") && resolve(".") === resolve(ROOT)) await installedPackage();
 if (chosen.length >= MIN_COMPILED_FILES) spawnSync(process.execPath, [COMPILE, ...chosen], { env });
 console.log(`Running ${chosen.length} test files. Each dot is a process that has passed.`);
-const realTime = run("real-time");
-// Only the system suite gives the simulated tests a session of their own. Without one, they would not yield to agents.
-if (suite !== "system") await realTime;
-await Promise.all([run("simulated"), realTime.then(() => run("functional"))]);
+await run("real-time");
+await Promise.all([run("simulated"), run("functional")]);
 results.storeTimes(`.cache/test-times/${suite}.tsv`);
 results.print();
 process.exitCode = results.hasFailed ? 1 : 0;
