@@ -113,7 +113,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     """Describes each package that the agents lack, or have in another version (see loader/packages.ts)."""
     here = Installation(job["path"])
     named, loaded, shared = set(job["named"]), set(job["loaded"]), system_folders()
-    # The .pth file of setuptools loads this module into every Python, which does not mean that the test uses setuptools.
+    # The .pth file of setuptools loads this module into every Python, even if the test does not use setuptools.
     owners = here.owners_of(loaded - {"_distutils_hack"})
     of_test = here.owners_of(named)
     locust = here.of_locust()
