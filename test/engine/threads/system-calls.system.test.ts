@@ -74,5 +74,5 @@ it("a request at 200 a second takes few system calls, with the kernel's timing",
   assert.equal(JSON.parse(readFileSync(join(folder, "s.json"), "utf8")).generator.timing, "kernel");
   assert.ok(prompt.total <= 9, JSON.stringify(prompt));
   // The thread sleeps once more, and must then peek to learn that the response has not waited.
-  assert.ok(slow.total <= 12, JSON.stringify(slow));
+  assert.ok(slow.total <= 13, JSON.stringify(slow));
 });
