@@ -10,6 +10,7 @@ import { planOf } from "./plans.ts";
 import { Runs } from "./runs.ts";
 
 const SEEDS_PER_PLAN = 12;
+const MAX_JMETER_TRIES = 12;
 const PLANS = Map.groupBy(seedsOf("1-12", "1-60"), (_, i) => Math.floor(i / SEEDS_PER_PLAN));
 
 /** The columns that depend on time or on the port are left out. So is the URL, as any thread may get any row. */
@@ -37,11 +38,23 @@ function partOf(seed, { code, requests, files }) {
 const runs = new Runs();
 after(() => runs.close());
 
+/**
+ * After Stop Test Now, JMeter may start the next group before its stopping thread runs. It then cannot stop that group,
+ * and exits with 1. No generated plan should fail, so such a run is repeated.
+ */
+async function runRealJmeter(files) {
+  for (let tries = 1; ; tries++) {
+    const result = await runs.run("jmeter", files, ARGS);
+    if (result.code === 0) return result;
+    assert.ok(result.code === 1 && tries < MAX_JMETER_TRIES, result.output);
+  }
+}
+
 for (const seeds of PLANS.values())
   describe(`the plan that begins with seed ${seeds[0]}`, { skip: JMETER.skip }, () => {
     const results = {};
     before(async () => {
-      results.jmeter = await runs.run("jmeter", planOf(seeds), ARGS);
+      results.jmeter = await runRealJmeter(planOf(seeds));
       for (const [way, flags] of Object.entries({ alone: [], swarm: ["--include", "late", "--include-env", "LATE"] }))
         await measure(async (timed) => {
           results[way] = await runs.run(way, planOf(seeds), [...ARGS, ...flags]);
