@@ -71,7 +71,9 @@ function planOf(target: string, proxy: string) {
     { name: "ThreadGroup", threads: 1, loops: 1, endsEarly: true },
   ].map((each) => ({ curve: [[0, each.threads]], sequences: 0, ...each }));
   const layout = { serial: false, setup: false, teardown: false, groups };
-  const { plan } = parsePlan(JSON.stringify({ name: "plan", files, jmeter: { file: "plan.jmx", layout } }));
+  // With the default limit, a whole second of overdue arrivals may start at once.
+  const jmeter = { file: "plan.jmx", layout, args: ["-Jloadswarm.lateLimitMs=50"] };
+  const { plan } = parsePlan(JSON.stringify({ name: "plan", files, jmeter }));
   return { plan, inputs: { files: { "plan.jmx": text }, secrets: {}, setupData: null } };
 }
 
