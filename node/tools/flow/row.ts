@@ -13,7 +13,7 @@ export const flow: Tool = {
     requestsPerCore: 9000,
     benchmark: "three steps with a capture and checks",
     runMiB: 35,
-    workerMiB: 28,
+    workerMiB: 33,
     vuKiB: 14,
     pool: "shared",
   },

@@ -20,8 +20,8 @@ export const k6: Tool = {
   cost: {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",
-    runMiB: 115,
-    workerMiB: 30,
+    runMiB: 110,
+    workerMiB: 33,
     vuKiB: 24,
     pool: "per-vu",
   },

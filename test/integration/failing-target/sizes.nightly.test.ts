@@ -18,9 +18,11 @@ import { group, http, jmx } from "../../support/jmx.ts";
 import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { MAIN } from "../../support/program.ts";
 import { LOCUST_2 } from "../../support/python.ts";
+import { until } from "../../support/until.ts";
 
 const MIB = 2 ** 20;
 const VUS = 5000;
+const IDLE_MIB = 200;
 const skip = MemoryCgroup.skip();
 const env = {
   ...process.env,
@@ -85,7 +87,10 @@ for (const cores of [2, 15, 31, 63])
   it(`an agent of ${cores} cores runs 5,000 VUs with TLS, as plan-capacity predicts`, { skip }, async (t) => {
     const agent = await startAgent(t, memoryFor({ ...DEFAULTS, millicores: 1000 * cores }, DEFAULTS), cores);
     const misses = [];
-    for (const file of ["plan.yaml", "script.js", "plan.yaml", "script.js"]) {
+    for (const file of ["script.js", "plan.yaml", "script.js", "plan.yaml"]) {
+      // V8 keeps the pages of a plan's ended threads for about 10 s, and they would count as the next test's memory.
+      if (file === "script.js")
+        await until("a plan's memory has returned", () => agent.cgroup.usedBytes < IDLE_MIB * MIB, 45_000);
       const { seen, url } = await startTarget(t);
       writeTests(url, { executor: "per-vu-iterations", vus: VUS, iterations: 2 }, { thinkS: 6, pool: "per-vu" });
       const { code, json, stderr } = await agent.publish(file);
