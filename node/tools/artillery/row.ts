@@ -13,8 +13,8 @@ export const artillery: Tool = {
   cost: {
     requestsPerCore: 800,
     benchmark: "an Artillery file with a small processor",
-    runMiB: 110,
-    workerMiB: 33,
+    runMiB: 80,
+    workerMiB: 35,
     vuKiB: 24,
     pool: "per-iteration",
   },

@@ -20,8 +20,8 @@ export const k6: Tool = {
   cost: {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",
-    runMiB: 110,
-    workerMiB: 33,
+    runMiB: 80,
+    workerMiB: 35,
     vuKiB: 24,
     pool: "per-vu",
   },
