@@ -39,14 +39,15 @@ const runs = new Runs();
 after(() => runs.close());
 
 /**
- * After Stop Test Now, JMeter may start the next group before its stopping thread runs. It then cannot stop that group,
- * and exits with 1. No generated plan should fail, so such a run is repeated.
+ * JMeter stops a test in a thread of its own, and the next group may start meanwhile and miss the stop. That group then
+ * sends its requests, or JMeter gives up on it and exits with 1. No generated plan asks for either, so the run is repeated.
  */
 async function runRealJmeter(files) {
   for (let tries = 1; ; tries++) {
     const result = await runs.run("jmeter", files, ARGS);
-    if (result.code === 0) return result;
-    assert.ok(result.code === 1 && tries < MAX_JMETER_TRIES, result.output);
+    const hasMissedStop = result.code === 1 || result.requests.some((path) => path.endsWith("/never"));
+    if (!hasMissedStop) return result;
+    assert.ok(tries < MAX_JMETER_TRIES, result.output);
   }
 }
 
