@@ -9,7 +9,7 @@ import { monotonicMs } from "../../timing/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../timing/deadlines.ts";
 import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../timing/receive-times.ts";
 import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../timing/stalls.ts";
-import { beforeFinishedWriteMs } from "../../timing/write-times.ts";
+import { beforeFinishedWriteMs } from "../../timing/turns.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";

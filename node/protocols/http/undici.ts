@@ -22,7 +22,7 @@ import {
 import { monotonicMs } from "../../timing/clock.ts";
 import { Deadlines } from "../../timing/deadlines.ts";
 import { SocketReads } from "../../timing/receive-times.ts";
-import { beforeFinishedWriteMs } from "../../timing/write-times.ts";
+import { beforeFinishedWriteMs } from "../../timing/turns.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../contract/request-body.ts";
 import { Unsent } from "../contract/unsent-exchange.ts";

@@ -14,7 +14,7 @@ import type { Renewable } from "../../../net/address-book.ts";
 import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
-import { watchWrite } from "../../../timing/write-times.ts";
+import { watchWrite } from "../../../timing/turns.ts";
 import { writePieces } from "../../contract/request-body.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { takeSocket } from "../declined-socket.ts";

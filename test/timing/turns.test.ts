@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../node/timing/clock.ts";
-import { beforeFinishedWriteMs, watchWrite } from "../../node/timing/write-times.ts";
+import { beforeFinishedWriteMs, watchWrite } from "../../node/timing/turns.ts";
 
 test("a large write is taken to end in the turn before the last, so that no wait seems too short", (t) => {
   const due = [];
