@@ -64,6 +64,8 @@ class Unread {
   upToBytes = 0;
   readBytes = 0;
   arrivedMs = 0;
+  /** True if TLS has taken all those bytes and passed none on, as it does with a handshake or a session ticket. */
+  wereSkipped = false;
   /** The socket was empty at `emptyMs`, and the first of those bytes were noted at `notedMs`. */
   emptyMs = 0;
   notedMs = 0;
@@ -94,6 +96,8 @@ class Unread {
     if (wasEmpty) this.emptyMs = emptyMs;
     if (wasEmpty) this.notedMs = peekedMs;
     this.upToBytes = upToBytes;
+    this.wereSkipped = false;
+    notedInThisTurn.push(this);
     this.isLarge = peek.sizeBytes >= MIN_BLOCKING_BYTES;
     this.blockedMs += this.blockingMs;
     this.blockingMs = 0;
@@ -101,6 +105,10 @@ class Unread {
     const showsNoWait = nowMs - Math.min(peek.arrivedMs, Math.max(emptyMs, asleepUntilMs)) < MAX_IGNORED_DOUBT_MS;
     if (wasEmpty && this.isCounted && showsNoWait) this.#takeTime(nowMs);
     else this.#takeTimestamp(peek, wasEmpty);
+  }
+
+  checkIfSkipped(): void {
+    if (this.readBytes < this.upToBytes) this.wereSkipped = this.handle.bytesRead >= this.upToBytes;
   }
 
   /** The bytes have just arrived, so the current time will do, and the timestamp need not be checked. */
@@ -144,7 +152,7 @@ class Unread {
 }
 
 /** Describes one read from a socket. */
-class Read {
+export class Read {
   /** The latest time at which its bytes can have arrived, and the time at which the read took place. */
   receivedMs = 0;
   readMs = 0;
@@ -162,8 +170,22 @@ class Read {
 /** The thread's latest read. Each socket has one such object, which its next read overwrites. */
 export let lastRead = new Read();
 
+/** Calls `report` with an earlier read as `lastRead`, for a response that is reported some time after its end was read. */
+export function withRead(read: Read, report: () => void): void {
+  const latest = lastRead;
+  lastRead = read;
+  try {
+    report();
+  } finally {
+    lastRead = latest;
+  }
+}
+
 let kernel: KernelTimestamps | null = null;
 const byFd = new Map<number, Unread>();
+/** Node reads noted bytes in the same turn, or in the next if they were noted after its poll. */
+let notedInThisTurn: Unread[] = [];
+let notedInLastTurn: Unread[] = [];
 /** The time of the latest peek at the sockets. Whatever is unread and not noted has arrived since `emptyMs`. */
 let peekedMs = 0;
 let emptyMs = 0;
@@ -224,11 +246,20 @@ export function sentByMs(): number {
 function beforeReads(): void {
   const nowMs = monotonicMs();
   turns++;
+  if (notedInThisTurn.length + notedInLastTurn.length > 0) findSkipped();
   emptyMs = Math.max(emptyMs, polledMs);
   // The thread may have been paused since Node polled, so only the note before that is certain.
   polledMs = Math.min(nowMs, workNotedMs);
   noteWork(nowMs);
   if (nowMs - emptyMs > MAX_UNNOTED_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) noteUnread(nowMs);
+}
+
+/** Without this, the first response after a handshake would seem to have begun with the handshake's last message. */
+function findSkipped(): void {
+  for (const unread of notedInLastTurn) unread.checkIfSkipped();
+  for (const unread of notedInThisTurn) unread.checkIfSkipped();
+  notedInLastTurn = notedInThisTurn;
+  notedInThisTurn = [];
 }
 
 /** Call this after work that began at `fromMs`, because Node's next step can be a read. Returns how long it took. */
@@ -359,7 +390,7 @@ function timeByKernel(read: Read, unread: Unread): void {
   const { readMs } = read;
   // TLS passes on the records of one system call separately, and they share its times.
   if (bytesRead === unread.readBytes) return noteLaterBytes();
-  const startsInNote = unread.readBytes < unread.upToBytes;
+  const startsInNote = unread.readBytes < unread.upToBytes && !unread.wereSkipped;
   const endsInNote = bytesRead <= unread.upToBytes;
   unread.readBytes = bytesRead;
   read.isStamped = endsInNote && unread.arrivedMs <= readMs;

@@ -205,6 +205,30 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
     await until("a read without a peek", async () => !(await readAfter(0)).isStamped, 5000);
   });
 
+  it("of a TLS handshake leave no doubt about the first response, if that is read at once", async (t) => {
+    const server = createTlsServer({ key: KEY, cert: CERTIFICATE });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const options = { host: "127.0.0.1", port: server.address().port, rejectUnauthorized: false };
+    t.after(() => server.close());
+    // A slow write gives the response a timestamp of its own, and the case does not arise.
+    await until("a read without a timestamp", async () => {
+      const client = new SocketReads().attach(connectTls(options), false);
+      const [far] = await once(server, "secureConnection");
+      t.after(() => [client.destroy(), far.destroy()]);
+      // The session tickets wait, and so get a timestamp.
+      block(5);
+      await sleep(20);
+      const read = new Promise((resolve) => client.once("data", () => resolve({ ...lastRead })));
+      const idleMs = monotonicMs();
+      await sleep(20);
+      hasClosed(client);
+      far.write("x");
+      const { isStamped, receivedMs: latestMs, doubtMs } = await read;
+      assert.ok(isStamped || latestMs - doubtMs > idleMs, `a doubt of ${doubtMs} ms`);
+      return !isStamped;
+    });
+  });
+
   it("are not checked if they show no wait, so the bytes get the time of the peek", async (t) => {
     const { reads, send } = await pair(t);
     const isTimedByPeek = async () => {

@@ -13,7 +13,7 @@ import { errorOf } from "../../../metrics/errors/outcome.ts";
 import type { Renewable } from "../../../net/address-book.ts";
 import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
-import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
+import { lastRead, type Read, receivedMs, withRead } from "../../../timing/receive-times.ts";
 import { watchWrite } from "../../../timing/turns.ts";
 import { writePieces } from "../../contract/request-body.ts";
 import { ConnectTimings } from "../connect-timings.ts";
@@ -45,6 +45,13 @@ export interface ConnectionOwner {
   forget(connection: Connection): void;
 }
 
+interface Finishing {
+  readonly call: Http1Call;
+  readonly endMs: number;
+  readonly read: Read;
+  readonly timer: NodeJS.Timeout;
+}
+
 export class Connection implements Carrier, ReapableConnection, Renewable {
   /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
@@ -74,7 +81,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   /** The error of a failed upload. It is reported only if no response is left to read. */
   #writeError: ErrorDetail | null = null;
   /** The request that has already had its response, but is still being written. */
-  #finishing: { readonly call: Http1Call; readonly endMs: number; readonly timer: NodeJS.Timeout } | null = null;
+  #finishing: Finishing | null = null;
   #peer: Peer | null = null;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
@@ -220,11 +227,11 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   /** Reports an early response once nothing more of its request is sent, because the caller may then change the body. */
   #finishUpload(): void {
     if (this.#finishing === null) return;
-    const { call, endMs, timer } = this.#finishing;
+    const { call, endMs, read, timer } = this.#finishing;
     clearTimeout(timer);
     this.#finishing = null;
     if (!this.isClosed) this.#owner.hasRoom(this);
-    call.succeed(endMs);
+    withRead(read, () => call.succeed(endMs));
   }
 
   /** Corks the socket, so that all requests of the current tick go out in one write. */
@@ -289,7 +296,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
       if (call.request.mayCloseSilently?.() === true) this.#releaseAfterStream();
       else this.#owner.hasRoom(this);
     } else {
-      this.#finishing = { call, endMs: nowMs, timer: setTimeout(() => this.abandon(call), FINISH_UPLOAD_MS) };
+      const timer = setTimeout(() => this.abandon(call), FINISH_UPLOAD_MS);
+      this.#finishing = { call, endMs: nowMs, read: lastRead, timer };
       return;
     }
     call.succeed(nowMs, isMore);

@@ -9,6 +9,7 @@ import { runInNewContext } from "node:vm";
 import type { Exchange, HttpOptions } from "../../../../node/protocols/contract/driver.ts";
 import type { Http1Call } from "../../../../node/protocols/http/h1/call.ts";
 import { FINISH_UPLOAD_MS } from "../../../../node/protocols/http/h1/limits.ts";
+import { lastRead } from "../../../../node/timing/receive-times.ts";
 import { holdClock, timeOutWhen } from "../../../support/held-clock.ts";
 import { clientOf, listen, OK, onRequest, READY, requestTo } from "./servers.ts";
 
@@ -195,6 +196,25 @@ describe("a connection", () => {
     assert.deepEqual([status, error], [413, null]);
     assert.equal((await client.settle(requestTo(target.origin))).status, 413);
     assert.equal(target.connections(), 2);
+  });
+
+  it("reports an early response with the read that ended it, although other sockets were read since", async () => {
+    const sockets: Socket[] = [];
+    await using target = await listen(
+      createServer((socket) => {
+        sockets.push(socket);
+        socket.once("data", () => socket.pause().write(OK));
+      }),
+    );
+    using client = clientOf();
+    const [answered, reported] = [Promise.withResolvers(), Promise.withResolvers()];
+    const upload = { method: "POST", body: Buffer.alloc(32 * 1024 * 1024), onHead: answered.resolve };
+    const onSettled = ({ endMs }: Exchange) => reported.resolve(lastRead.receivedMs - endMs);
+    client.send(requestTo(target.origin, upload), { ...READY, onSettled });
+    await answered.promise;
+    assert.equal((await client.settle(requestTo(target.origin))).status, 200);
+    sockets[0]!.resume();
+    assert.equal(await reported.promise, 0);
   });
 
   for (const rest of ["reads", "ignores", "ignores until the timeout", "resets"]) {
