@@ -18,7 +18,7 @@ import { isFamilyStopped } from "../support/process-family.ts";
 import { MAIN } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { trueTimes } from "./capture.ts";
-import { caseOf, filesOf, PORTS } from "./cases.ts";
+import { burstOf, caseOf, filesOf, PORTS } from "./cases.ts";
 import { judge } from "./judge.ts";
 
 const SLOW_ADDRESSES = ["10.250.0.1", "10.250.0.2"];
@@ -106,12 +106,13 @@ async function runAndCapture(net, drawn, seed, cwd) {
 }
 
 describe("the times of a run agree with a packet capture", { skip }, () => {
-  for (const seed of seedsOf("1-6", "1-100")) {
-    const { vus, ...conditions } = caseOf(seed);
-    it(`with seed ${seed}: ${JSON.stringify(conditions)}`, async (t) => {
+  const seeded = seedsOf("1-6", "1-100").map((seed) => [`seed ${seed}`, caseOf(seed), seed]);
+  for (const [what, drawn, seed] of [...seeded, ["a burst of connections", burstOf(), 0]]) {
+    const { vus, ...conditions } = drawn;
+    it(`with ${what}: ${JSON.stringify(conditions)}`, async (t) => {
       const [net, cwd] = [new Netns(2), temporaryFolder()];
       t.after(() => net.close());
-      const { truth, summary, samples, log } = await runAndCapture(net, caseOf(seed), seed, cwd);
+      const { truth, summary, samples, log } = await runAndCapture(net, drawn, seed, cwd);
       assert.deepEqual([truth.size, summary.requests.failed], [vus.flat().length, 0], log);
       assert.equal(summary.generator.timing, "kernel");
       const { compared, faults } = judge(conditions, truth, summary, samples);

@@ -19,7 +19,11 @@ const KINDS = [
   ["plan", "undici"],
   ["plan", "sse-h2"],
 ];
-const [VUS, REQUESTS] = [4, 10];
+const [VUS, BURST_VUS, REQUESTS] = [4, 100, 10];
+
+export function isFirstOfVu(name) {
+  return Number(name.slice(1)) % REQUESTS === 0;
+}
 
 export function caseOf(seed) {
   const random = new Random(seed);
@@ -54,6 +58,16 @@ export function caseOf(seed) {
       Array.from({ length: REQUESTS }, (_, i) => requestOf(vu * REQUESTS + i)),
     ),
   };
+}
+
+/** Many VUs connect at once, so each handshake waits for many others, of which none is long enough to be a stall. */
+export function burstOf() {
+  const network = { delayMs: 25, loss: 0, windowBytes: 0, congestion: "cubic" };
+  const vus = Array.from({ length: BURST_VUS }, (_, vu) => {
+    const name = `r${vu * REQUESTS}`;
+    return [{ name, order: `${name}_20_20_1_3`, bodyBytes: 0, thinkMs: 1 }];
+  });
+  return { tool: "k6", protocol: "h1", isTls: true, ...network, computeMs: 0, pauseMs: 0, vus };
 }
 
 /** Returns the files of the test. The first one is to be run. */
@@ -105,7 +119,10 @@ function planOf(drawn, target) {
 }
 
 function scriptOf(drawn, target) {
-  const options = { scenarios: { s: { executor: "per-vu-iterations", vus: VUS } }, thresholds: thresholdsOf(drawn) };
+  const options = {
+    scenarios: { s: { executor: "per-vu-iterations", vus: drawn.vus.length } },
+    thresholds: thresholdsOf(drawn),
+  };
   const script = `import http from "k6/http"; import { sleep } from "k6"; import { Trend } from "k6/metrics";
     export const options = ${JSON.stringify(options)};
     const seen = Object.fromEntries(["duration", "waiting", "receiving"].map((time) => [time, new Trend("seen_" + time)]));

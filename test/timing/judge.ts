@@ -3,6 +3,8 @@
 // A capture cannot show everything. It does not show when the kernel took the bytes of a request, and under TLS a byte
 // can be read only with the rest of its record. So a true time is a range [shortest, longest].
 
+import { isFirstOfVu } from "./cases.ts";
+
 /** These are the two bounds of the guarantee. */
 const MAX_TOO_SHORT_MS = 1;
 const MAX_UNREPORTED_MS = 2;
@@ -77,9 +79,10 @@ export function judge(drawn, truth, summary, samples) {
   let compared = 0;
   for (const [name, times] of truth) {
     const onConnection = [...truth.values()].filter(({ synMs }) => synMs === times.synMs);
-    // Several HTTP/2 requests can wait for one connection, and then leave together.
-    const isNew = times.beganMs < Math.min(...onConnection.map(({ firstByte }) => firstByte.firstMs));
     const writtenMs = earliestWriteMs(times, onConnection, drawn);
+    // Several HTTP/2 requests can wait for one connection. Behind the others' bodies, one can leave after the first response.
+    const leftMs = isFirstOfVu(name) ? writtenMs : times.beganMs;
+    const isNew = leftMs < Math.min(...onConnection.map(({ firstByte }) => firstByte.firstMs));
     const ranges = rangesOf(times, writtenMs, isNew && drawn.protocol !== "ws" ? times.synMs : writtenMs);
     // A WebSocket step waits for a whole message.
     if (drawn.protocol === "ws") ranges.waiting[1] = ranges.duration[1];
