@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../node/timing/clock.ts";
-import { beforeFinishedWriteMs, watchWrite } from "../../node/timing/turns.ts";
+import { beforeEventMs, watchWrite } from "../../node/timing/turns.ts";
 
 test("a large write is taken to end in the turn before the last, so that no wait seems too short", (t) => {
   const due = [];
@@ -16,7 +16,7 @@ test("a large write is taken to end in the turn before the last, so that no wait
   };
   sockets[0].writableLength = 0;
   const [firstMs, secondMs, thirdMs] = [turn(), turn(), turn()];
-  const endMs = beforeFinishedWriteMs(thirdMs);
+  const endMs = beforeEventMs(thirdMs);
   assert.ok(endMs >= firstMs && endMs <= secondMs);
   sockets[1].destroyed = true;
   turn();

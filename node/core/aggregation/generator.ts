@@ -10,6 +10,7 @@ import {
 } from "../../metrics/self-diagnosis.ts";
 import {
   ADDED_DELAY,
+  ADDED_TO_ANY,
   ADDED_TO_ARRIVAL,
   ADDED_TO_SETUP,
   COST,
@@ -128,7 +129,8 @@ function timingsOf(readings: Readings): Pick<Generator, "timing" | "addedDelay" 
   const timing: Generator["timing"] =
     byKernel === 0 ? "read" : byKernel >= MIN_KERNEL_FRACTION * timed ? "kernel" : "mixed";
   const addedDelay = {
-    ...addedBy([ofDurations, ofArrivals], total),
+    // Locust, JMeter and agents of 0.8 do not record the third.
+    ...addedBy([ofDurations, ofArrivals, trendOf(readings, ADDED_TO_ANY)], total),
     ...(sketchCount(ofSetups) > 0 && { connecting: addedBy([ofSetups], total) }),
   };
   const result = { ...(timed > 0 && { timing }), addedDelay } as const;

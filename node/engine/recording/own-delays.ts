@@ -4,6 +4,7 @@
 import { BOTTLENECK_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import {
   ADDED_DELAY,
+  ADDED_TO_ANY,
   ADDED_TO_ARRIVAL,
   ADDED_TO_SETUP,
   PAUSE,
@@ -13,7 +14,7 @@ import {
 } from "../../metrics/series/series.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { hasKernelTimestamps, lastRead } from "../../timing/receive-times.ts";
+import { hasKernelTimestamps, lastRead, receivingMsOf } from "../../timing/receive-times.ts";
 import {
   mayHaveWaitedMs,
   MIN_STALL_MS,
@@ -46,6 +47,7 @@ export class OwnDelays {
   #addedSlot: number | null = null;
   #arrivalSlot: number | null = null;
   #setupSlot: number | null = null;
+  #anySlot: number | null = null;
   #pauseSlot: number | null = null;
   #readsBeforePeek = 0;
   /** The time since the last sample of `PAUSE` was due. */
@@ -65,25 +67,48 @@ export class OwnDelays {
     const read = endMs === lastRead.receivedMs ? lastRead : null;
     const awaitedRead = firstByteMs > 0 && error === null;
     if (read?.unread || !awaitedRead) this.#recordReadDelay(read === null ? 0 : read.readMs - endMs);
-    let addedMs = read?.unread?.endResponse() ?? 0;
+    const blockedMs = read?.unread?.endResponse() ?? 0;
     if (awaitedRead && read === null) noteWork(monotonicMs());
-    if (stalledUntilMs > startMs) addedMs += this.#stalledBeforeSending(exchange, endMs - durationMs);
+    const addedMs = blockedMs + this.#addedBeforeSending(exchange, endMs - durationMs);
     const waitedMs = endMs - Math.max(startMs, writtenMs);
     const lateMs = awaitedRead ? Math.min(waitedMs, read?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs)) : 0;
     // If other bytes turn out to follow the response, the time of its end was theirs.
     const ifFollowedMs = awaitedRead && read !== null ? Math.min(waitedMs, read.doubtMs) : lateMs;
-    if (addedMs + lateMs >= MIN_STALL_MS) this.#add(Math.min(durationMs, addedMs + Math.max(lateMs, ifFollowedMs)));
-    else if (addedMs + ifFollowedMs >= MIN_STALL_MS) read!.ifFollowed = () => this.#add(addedMs + ifFollowedMs);
-    this.onArrivals(exchange);
+    const mostLateMs = Math.max(lateMs, ifFollowedMs);
+    // The receiving phase starts early by the doubt about its first byte, and a late end adds to that.
+    const earlyMs = awaitedRead && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
+    const beforeEndMs = Math.max(addedMs, blockedMs + earlyMs);
+    const toArrivalMs = this.#addToArrivals(exchange);
+    const toDurationMs = Math.min(durationMs, addedMs + mostLateMs);
+    const toAnyMs = Math.max(toArrivalMs, Math.min(durationMs, beforeEndMs + mostLateMs));
+    if (toAnyMs < MIN_STALL_MS) return;
+    const isAnyLate = Math.max(toArrivalMs, beforeEndMs + lateMs) >= MIN_STALL_MS;
+    if (isAnyLate) this.#addToAny(toAnyMs);
+    if (addedMs + lateMs >= MIN_STALL_MS) this.#add(toDurationMs);
+    else if (read !== null) read.ifFollowed = this.#laterAdding(toDurationMs, isAnyLate ? 0 : toAnyMs);
   }
 
-  /** Records the doubt about the times of a first byte and of events, with the stalls until the request had left. */
-  onArrivals({ startMs, writtenMs, sentByMs = 0, firstByteDoubtMs = 0, eventDoubtMs }: Exchange): void {
+  #laterAdding(toDurationMs: number, toAnyMs: number): () => void {
+    return () => {
+      this.#add(toDurationMs);
+      this.#addToAny(toAnyMs);
+    };
+  }
+
+  /** Call this for a stream that is still open when its iteration is interrupted. */
+  onOpenStream(exchange: Exchange): void {
+    this.#addToAny(this.#addToArrivals(exchange));
+  }
+
+  /** Records and returns the doubt about the times of a first byte and of events, with the delay until the request had left. */
+  #addToArrivals({ startMs, setup, writtenMs, sentByMs = 0, firstByteDoubtMs = 0, eventDoubtMs }: Exchange): number {
     // The time to a first event includes connecting, and the wait for a first byte does not.
     const fromMs = eventDoubtMs === undefined ? writtenMs : startMs;
+    const busyMs = eventDoubtMs === undefined ? 0 : (setup?.busyMs ?? 0);
     const stalledMs = stalledUntilMs > fromMs ? stalledBetween(fromMs, Math.max(writtenMs, sentByMs)) : 0;
-    const addedMs = stalledMs + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
+    const addedMs = busyMs + stalledMs + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
     if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#arrivalSlot ??= this.#intern(ADDED_TO_ARRIVAL)), addedMs);
+    return addedMs;
   }
 
   /**
@@ -97,12 +122,16 @@ export class OwnDelays {
     this.#series.observe(slot, delayMs);
   }
 
-  /** Returns how long the thread was stalled from `fromMs` until the request had left, and records it for the setup. */
-  #stalledBeforeSending({ startMs, setup, writtenMs, sentByMs = 0 }: Exchange, fromMs: number): number {
+  /** Returns what the thread may have added from `fromMs` until the request had left, and records it for the setup. */
+  #addedBeforeSending({ startMs, setup, writtenMs, sentByMs = 0 }: Exchange, fromMs: number): number {
+    if (!setup && stalledUntilMs <= startMs) return 0;
     const readyMs = setup ? startMs + setup.blockedMs + setup.connectingMs + setup.tlsMs : startMs;
-    const inSetupMs = stalledBetween(startMs + (setup?.blockedMs ?? 0), readyMs);
+    const busyMs = setup?.busyMs ?? 0;
+    const inSetupMs = busyMs + stalledBetween(startMs + (setup?.blockedMs ?? 0), readyMs);
     if (inSetupMs >= MIN_STALL_MS) this.#series.observe((this.#setupSlot ??= this.#intern(ADDED_TO_SETUP)), inSetupMs);
-    return stalledBetween(fromMs, Math.max(readyMs, writtenMs, sentByMs));
+    // A script's duration begins after the setup.
+    const busySinceMs = Math.max(0, Math.min(busyMs, readyMs - fromMs));
+    return busySinceMs + stalledBetween(fromMs, Math.max(readyMs, writtenMs, sentByMs));
   }
 
   /** Records what a child process has measured of itself, up to `runMs` after the start of the run. */
@@ -123,6 +152,10 @@ export class OwnDelays {
   /** Records the most that the generator can have added to the duration of one request. */
   #add(addedMs: number): void {
     if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#addedSlot ??= this.#intern(ADDED_DELAY)), addedMs);
+  }
+
+  #addToAny(addedMs: number): void {
+    if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#anySlot ??= this.#intern(ADDED_TO_ANY)), addedMs);
   }
 
   /** Samples a period that ended with a pause of `pausedMs`, which may be 0, at `runMs` after the start of the run. */

@@ -172,7 +172,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     if (isOverdue && (!isOpenStream || statedMs !== undefined))
       this.#record(timedOut(exchange, this.#first?.startMs ?? this.#sentMs, nowMs));
     else if (isOpenStream) {
-      this.#delays.onArrivals(exchange);
+      this.#delays.onOpenStream(exchange);
       operation.recordOpenStream(exchange);
     } else if (this.#caller!.driver !== undefined && exchange?.status) {
       // The test has had this status, and may never have wanted the rest.

@@ -198,6 +198,8 @@ export const ADDED_DELAY = "loadswarm.read_delay";
 /** These have the same for the times of first bytes and of events, and for connecting with its TLS handshake. */
 export const ADDED_TO_ARRIVAL = "loadswarm.added_to_arrival";
 export const ADDED_TO_SETUP = "loadswarm.added_to_setup";
+/** This one has the same for all times of a request but those of connecting, so it has each affected request once. */
+export const ADDED_TO_ANY = "loadswarm.added_to_any";
 /** This trend has a sample for every `PAUSE_SAMPLE_MS`: how much longer the generator stayed paused at that moment. */
 export const PAUSE = "loadswarm.pause";
 /** This counter has the milliseconds in which a child process needed a core and got only a small part of one. */

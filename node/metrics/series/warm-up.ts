@@ -21,6 +21,7 @@ const MEASUREMENTS: ReadonlySet<string> = new Set([
   names.ADDED_DELAY,
   names.ADDED_TO_ARRIVAL,
   names.ADDED_TO_SETUP,
+  names.ADDED_TO_ANY,
   names.PAUSE,
   names.STARVED,
   names.QUEUED,

@@ -120,6 +120,11 @@ export interface Setup {
   readonly connectingMs: number;
   /** The duration of the TLS handshake, or 0 without TLS. */
   readonly tlsMs: number;
+  /**
+   * The most that the thread's work has added to connecting and the handshake, apart from its stalls. That is the work for
+   * this connection, and the work for others while a step of this one was due.
+   */
+  readonly busyMs?: number | undefined;
 }
 
 /**

@@ -9,7 +9,7 @@ import { monotonicMs } from "../../timing/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../timing/deadlines.ts";
 import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../timing/receive-times.ts";
 import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../timing/stalls.ts";
-import { beforeFinishedWriteMs } from "../../timing/turns.ts";
+import { beforeEventMs } from "../../timing/turns.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
@@ -125,7 +125,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   endLongWrite(): void {
     if (this.firstByteMs > 0 || this.#isSettled) return;
     this.sentByMs = monotonicMs();
-    this.writtenMs = Math.max(this.writtenMs, beforeFinishedWriteMs(this.sentByMs));
+    this.writtenMs = Math.max(this.writtenMs, beforeEventMs(this.sentByMs));
   }
 
   /** Call this for the read that has the first byte of the response. */

@@ -22,7 +22,7 @@ import {
 import { monotonicMs } from "../../timing/clock.ts";
 import { Deadlines } from "../../timing/deadlines.ts";
 import { SocketReads } from "../../timing/receive-times.ts";
-import { beforeFinishedWriteMs } from "../../timing/turns.ts";
+import { beforeEventMs } from "../../timing/turns.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../contract/request-body.ts";
 import { Unsent } from "../contract/unsent-exchange.ts";
@@ -291,7 +291,7 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
   onRequestSent(): void {
     // undici calls this after its last write. A body in slices takes several turns of the event loop until then.
     const nowMs = monotonicMs();
-    this.writtenMs = Math.max(this.#beganMs, beforeFinishedWriteMs(nowMs));
+    this.writtenMs = Math.max(this.#beganMs, beforeEventMs(nowMs));
     if (this.#connection.socket?.writableLength === 0) this.endWrite(nowMs);
     this.#connection.idle.onWritten(this.writtenMs, this.request.http?.idleTimeoutMs);
   }

@@ -12,6 +12,7 @@ import { type Address, authorityOf, mapped } from "../../net/hosts.ts";
 import { budgeted, type Endpoint, tlsOptionsOf } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { PreparedRequest } from "../contract/driver.ts";
+import { ConnectTimings } from "../http/connect-timings.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";
@@ -43,7 +44,7 @@ export type Leaders = readonly (Leader | undefined)[];
 
 export interface ClusterEvents {
   onSocket(socket: Socket): void;
-  onSecure(tlsMs: number): void;
+  onConnected(timings: ConnectTimings): void;
   /** `isLast` is true if the client has no other connection. */
   onSocketClosed(socket: Socket, isLast: boolean): void;
 }
@@ -205,10 +206,12 @@ export class Cluster {
   /** Listens to the socket's events. Returns a function that tells whether the socket has connected. */
   #watch(key: string, connection: Connection): () => boolean {
     const { socket } = connection;
-    let connectedMs = 0;
+    let hasConnected = false;
     this.#events.onSocket(socket);
-    socket.once("connect", () => (connectedMs = monotonicMs()));
-    socket.once("secureConnect", () => this.#events.onSecure(monotonicMs() - connectedMs));
+    socket.once("connect", () => (hasConnected = true));
+    const timings: ConnectTimings = new ConnectTimings(socket, this.#endpoint.isTls, () =>
+      this.#events.onConnected(timings),
+    );
     socket.once("close", () => {
       const wasOpen = this.#connections.get(key) === connection && this.#connections.delete(key);
       // If the socket is destroyed while connecting, the library keeps waiting until it sees "close".
@@ -218,6 +221,6 @@ export class Cluster {
       this.forgetLeaders();
       this.#events.onSocketClosed(socket, wasOpen && this.#connections.size === 0);
     });
-    return () => connectedMs > 0;
+    return () => hasConnected;
   }
 }

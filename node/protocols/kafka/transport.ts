@@ -53,7 +53,7 @@ class KafkaTransport extends LibraryTransport {
     super(events);
     this.#cluster = new Cluster(endpoint, request, {
       onSocket: (socket) => this.sockets.push(socket),
-      onSecure: (tlsMs) => events.onSecure(tlsMs),
+      onConnected: (timings) => events.onConnected(timings),
       onSocketClosed: (socket, isLast) => {
         if (isLast) this.lose(socket.errored);
         else this.forgetSocket(socket);

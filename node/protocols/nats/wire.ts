@@ -9,6 +9,7 @@ import { type Endpoint, tlsOptionsOf } from "../../net/socket.ts";
 import { WriteBacklog } from "../../net/write-backlog.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Done } from "../broker/transport.ts";
+import { ConnectTimings } from "../http/connect-timings.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 
@@ -40,11 +41,13 @@ export function greet(
     if (!endpoint.isTls) return needsTls ? events.onLost(NEEDS_TLS) : onGreeted(info);
     if (!needsTls && !/"tls_available":\s*true/.test(text)) return events.onLost(NO_TLS);
     const beganMs = monotonicMs();
-    const secure = connectTls({ ...tlsOptionsOf(endpoint, endpoint.serverName), socket: plain }, () => {
-      events.onSecure(monotonicMs() - beganMs);
+    const secure = connectTls({ ...tlsOptionsOf(endpoint, endpoint.serverName), socket: plain });
+    const onSecure = (): void => {
+      events.onConnected(timings);
       // Pass on only the INFO line. Any bytes after it were not protected by TLS.
       onGreeted(info.subarray(0, text.indexOf("\r\n") + 2));
-    });
+    };
+    const timings = new ConnectTimings(secure, true, onSecure, beganMs);
     secure.on("error", (error) => events.onLost(errorOf(error)));
     secure.once("close", () => events.onLost(CLOSED));
     onSocket(secure);

@@ -8,6 +8,7 @@ import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
 import type { PreparedRequest } from "../contract/driver.ts";
+import type { ConnectTimings } from "../http/connect-timings.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";
@@ -52,8 +53,8 @@ export interface TransportEvents {
   readonly clientId: string;
   /** This object stays the same when a VU reconnects to the target. Use it as the key for state that must persist. */
   readonly client: object;
-  /** Called when the TLS handshake is complete, with its duration. */
-  onSecure(tlsMs: number): void;
+  /** Called when a socket of the transport is open, and again if it then makes a TLS handshake. */
+  onConnected(timings: ConnectTimings): void;
   /** Called when the transport is ready for messages. */
   onOpen(): void;
   /** Called whenever bytes arrive, whether or not a message awaits a reply. */
@@ -77,6 +78,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   readonly #beganMs = monotonicMs();
   readonly #onClosed: () => void;
   #tlsMs = 0;
+  #busyMs = 0;
   #isOpen = false;
   #hasSent = false;
   /** True if the connection is to be closed after the message in flight. */
@@ -125,8 +127,9 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     if (this.#isOpen) this.#write(call);
   }
 
-  onSecure(tlsMs: number): void {
+  onConnected({ tlsMs, busyMs }: ConnectTimings): void {
     this.#tlsMs = tlsMs;
+    this.#busyMs += busyMs;
   }
 
   onOpen(): void {
@@ -135,7 +138,8 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     const call = this.#call;
     if (call === null) return;
     const connectingMs = Math.max(0, monotonicMs() - this.#beganMs - this.#tlsMs);
-    call.setup = { blockedMs: Math.max(0, this.#beganMs - call.startMs), connectingMs, tlsMs: this.#tlsMs };
+    const blockedMs = Math.max(0, this.#beganMs - call.startMs);
+    call.setup = { blockedMs, connectingMs, tlsMs: this.#tlsMs, busyMs: this.#busyMs };
     if (call.mayBegin()) this.#write(call);
     else this.#call = null;
   }

@@ -4,8 +4,8 @@ import type { Socket } from "node:net";
 import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-details.ts";
 import { errorOf } from "../../metrics/errors/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
-import { notedNowMs } from "../../timing/stalls.ts";
 import { piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
+import { ConnectTimings } from "../http/connect-timings.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 
@@ -19,11 +19,8 @@ const LINGER_MS = 1000;
  */
 export function openStream(endpoint: Endpoint, events: TransportEvents, opened: () => void): Socket {
   const socket = openSocket(endpoint, null, []);
-  let connectedMs = 0;
-  // Node's own listener writes the first message of the TLS handshake, so this one must come before it.
-  socket.prependOnceListener("connect", () => (connectedMs = notedNowMs()));
-  socket.once(endpoint.isTls ? "secureConnect" : "connect", () => {
-    if (endpoint.isTls) events.onSecure(notedNowMs() - connectedMs);
+  const timings: ConnectTimings = new ConnectTimings(socket, endpoint.isTls, () => {
+    events.onConnected(timings);
     opened();
   });
   socket.on("error", (error) => events.onLost(errorOf(error)));

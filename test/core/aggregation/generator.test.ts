@@ -7,6 +7,7 @@ import { sum } from "../../../node/core/aggregation/sums.ts";
 import { compareSeries } from "../../../node/metrics/series/merge.ts";
 import {
   ADDED_DELAY,
+  ADDED_TO_ANY,
   ADDED_TO_ARRIVAL,
   ADDED_TO_SETUP,
   PAUSE,
@@ -56,6 +57,12 @@ for (const [requests, addedMs, durationMs, isInflated] of [
 it("a single delay shows in the maximum, and a delayed handshake is reported apart", () => {
   const { addedDelay } = generatorWith([trend(ADDED_DELAY, [3]), trend(ADDED_TO_SETUP, [7])]);
   assert.deepEqual([addedDelay["p(99)"], addedDelay.max, addedDelay.connecting.max], [0, 3, 7]);
+});
+
+it("counts the requests of which any time was delayed, and warns of durations and first bytes alone", () => {
+  const own = [trend(ADDED_DELAY, [3, 3]), trend(ADDED_TO_ARRIVAL, [4]), trend(ADDED_TO_ANY, times(20, 7))];
+  const { addedDelay, verdict } = generatorWith(own);
+  assert.deepEqual([addedDelay.requests, addedDelay.max, verdict], [20, 7, "ok"]);
 });
 
 it("a smaller delay gives a warning if first tokens are measured", () => {

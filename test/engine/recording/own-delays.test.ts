@@ -4,7 +4,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { OwnDelays } from "../../../node/engine/recording/own-delays.ts";
-import { ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP, PAUSE, STARVED } from "../../../node/metrics/series/series.ts";
+import {
+  ADDED_DELAY,
+  ADDED_TO_ANY,
+  ADDED_TO_ARRIVAL,
+  ADDED_TO_SETUP,
+  PAUSE,
+  STARVED,
+} from "../../../node/metrics/series/series.ts";
 import { lastRead } from "../../../node/timing/receive-times.ts";
 import { noteWork } from "../../../node/timing/stalls.ts";
 
@@ -40,6 +47,7 @@ function record({
 
 const unread = (ms) => ({ endResponse: () => ms });
 const setup = { blockedMs: 12, connectingMs: 3, tlsMs: 15 };
+const busy = { ...setup, busyMs: 3 };
 
 for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["a read that is under 2 ms late", { read: { lateMs: 1.9 } }, []],
@@ -54,16 +62,18 @@ for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["a stall before the write", { start: 90, written: 115 }, [10]],
   ["a stall during the write", { start: 90, sentBy: 115 }, [10], [10]],
   ["a stall while connecting", { start: 90, written: 120, duration: 30, setup }, [], [], [8]],
+  ["short work for a script's setup", { written: 150, end: 160, duration: 10, setup: busy }, [], [], [3]],
+  ["short work for a plan's setup", { written: 150, end: 160, setup: busy }, [3], [], [3]],
+  ["short work for a stream's setup", { written: 150, end: 160, setup: busy, eventDoubtMs: 0 }, [3], [3], [3]],
   ["a doubtful first byte", { firstByteDoubtMs: 2 }, [], [2]],
   ["a stall before a stream's request", { start: 90, written: 115, eventDoubtMs: 1 }, [10], [11]],
   ["a stall before a stream whose events are exact", { start: 90, written: 115, eventDoubtMs: 0 }, [10], [10]],
 ]) {
   test(`only the times that may be 2 ms too long are reported after ${what}`, () => {
-    assert.deepEqual([ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP].map(record(exchange)), [
-      toDuration,
-      toArrival,
-      toSetup,
-    ]);
+    const valuesOf = record(exchange);
+    assert.deepEqual([ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP].map(valuesOf), [toDuration, toArrival, toSetup]);
+    const all = [...toDuration, ...toArrival];
+    assert.deepEqual(valuesOf(ADDED_TO_ANY), all.length > 0 ? [Math.max(...all)] : []);
   });
 }
 
@@ -71,7 +81,13 @@ test("a doubtful end is reported once other bytes turn out to follow the respons
   const valuesOf = record({ read: { doubtMs: 6 } });
   assert.deepEqual(valuesOf(ADDED_DELAY), []);
   lastRead.ifFollowed();
-  assert.deepEqual(valuesOf(ADDED_DELAY), [6]);
+  assert.deepEqual([ADDED_DELAY, ADDED_TO_ANY].map(valuesOf), [[6], [6]]);
+});
+
+test("a request with a doubtful first byte and a doubtful end is counted once", () => {
+  const valuesOf = record({ firstByteDoubtMs: 3, read: { doubtMs: 6 } });
+  lastRead.ifFollowed();
+  assert.deepEqual([ADDED_DELAY, ADDED_TO_ANY].map(valuesOf), [[6], [6]]);
 });
 
 test("a child's delays are reported, and its pauses are sampled evenly from the start of the run", () => {
