@@ -3,7 +3,7 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { Endpoint } from "../../net/socket.ts";
-import type { ConnectTimings } from "./connect-timings.ts";
+import type { ConnectTimings } from "../contract/connect-timings.ts";
 
 export interface DeclinedSocket {
   readonly socket: Socket;

@@ -28,7 +28,7 @@ import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../contract/request-bod
 import { Unsent } from "../contract/unsent-exchange.ts";
 import { UserPools } from "../contract/user-pools.ts";
 import { HttpCall } from "./call.ts";
-import { ConnectTimings } from "./connect-timings.ts";
+import { ConnectTimings } from "../contract/connect-timings.ts";
 import { forgetAge, limitAge } from "./connection-age.ts";
 import type { IdleReaper, Pool, ReapableConnection } from "./idle-reaper.ts";
 import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";

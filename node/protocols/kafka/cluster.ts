@@ -12,7 +12,7 @@ import { type Address, authorityOf, mapped } from "../../net/hosts.ts";
 import { budgeted, type Endpoint, tlsOptionsOf } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { PreparedRequest } from "../contract/driver.ts";
-import { ConnectTimings } from "../http/connect-timings.ts";
+import { ConnectTimings } from "../contract/connect-timings.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";

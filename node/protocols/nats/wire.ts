@@ -9,7 +9,7 @@ import { type Endpoint, tlsOptionsOf } from "../../net/socket.ts";
 import { WriteBacklog } from "../../net/write-backlog.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Done } from "../broker/transport.ts";
-import { ConnectTimings } from "../http/connect-timings.ts";
+import { ConnectTimings } from "../contract/connect-timings.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 

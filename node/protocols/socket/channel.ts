@@ -8,7 +8,7 @@ import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
 import type { PreparedRequest } from "../contract/driver.ts";
-import type { ConnectTimings } from "../http/connect-timings.ts";
+import type { ConnectTimings } from "../contract/connect-timings.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";

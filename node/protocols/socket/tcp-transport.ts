@@ -5,7 +5,7 @@ import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-
 import { errorOf } from "../../metrics/errors/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
 import { piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
-import { ConnectTimings } from "../http/connect-timings.ts";
+import { ConnectTimings } from "../contract/connect-timings.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 

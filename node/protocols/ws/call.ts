@@ -8,7 +8,7 @@ import type { Deadlines } from "../../timing/deadlines.ts";
 import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
 import type { Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { HttpCall } from "../http/call.ts";
-import type { ConnectTimings } from "../http/connect-timings.ts";
+import type { ConnectTimings } from "../contract/connect-timings.ts";
 import { FIRST_SAMPLED_STATUS, reasonOfStatus } from "../http/response-text.ts";
 import { Connection, type Opener } from "./connection.ts";
 import { Handshake, type Offer } from "./handshake.ts";

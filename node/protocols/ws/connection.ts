@@ -6,7 +6,7 @@ import { CLOSED, type ErrorDetail, errorDetail, timedOut } from "../../metrics/e
 import { errorOf } from "../../metrics/errors/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
 import { WriteBacklog } from "../../net/write-backlog.ts";
-import { ConnectTimings } from "../http/connect-timings.ts";
+import { ConnectTimings } from "../contract/connect-timings.ts";
 import { READ_BYTES } from "../http/limits.ts";
 import {
   BINARY,

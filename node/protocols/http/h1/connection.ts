@@ -16,7 +16,7 @@ import { monotonicMs } from "../../../timing/clock.ts";
 import { lastRead, type Read, receivedMs, withRead } from "../../../timing/receive-times.ts";
 import { watchWrite } from "../../../timing/turns.ts";
 import { writePieces } from "../../contract/request-body.ts";
-import { ConnectTimings } from "../connect-timings.ts";
+import { ConnectTimings } from "../../contract/connect-timings.ts";
 import { takeSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";

@@ -9,7 +9,7 @@ import { type Peer, type Endpoint, openingTimeoutOf, peerOf } from "../../../net
 import { WriteBacklog } from "../../../net/write-backlog.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
-import { ConnectTimings } from "../connect-timings.ts";
+import { ConnectTimings } from "../../contract/connect-timings.ts";
 import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import { ConnectTimings } from "../../../node/protocols/http/connect-timings.ts";
+import { ConnectTimings } from "../../../node/protocols/contract/connect-timings.ts";
 import { monotonicMs } from "../../../node/timing/clock.ts";
 import { stalledBetween } from "../../../node/timing/stalls.ts";
 

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { monotonicMs } from "../../timing/clock.ts";
 import { notedNowMs, stalledBetween } from "../../timing/stalls.ts";
 import { beforeEventMs, beginOpening, endOpening } from "../../timing/turns.ts";
-import type { Setup } from "../contract/driver.ts";
+import type { Setup } from "./driver.ts";
 
 export class ConnectTimings {
   /** See `Setup.busyMs`. */
