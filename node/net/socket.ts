@@ -16,7 +16,7 @@ import {
 import { threadBudget } from "../budget/thread-budget.ts";
 import { type ErrorDetail, TIMED_OUT } from "../metrics/errors/error-details.ts";
 import { RequestError } from "../metrics/errors/outcome.ts";
-import { fdOf, hasClosed, resetAtClose, SocketReads } from "../timing/receive-times.ts";
+import { connectionOf, fdOf, hasClosed, resetAtClose, SocketReads } from "../timing/receive-times.ts";
 import { AddressBook, type Renewable } from "./address-book.ts";
 import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
@@ -327,6 +327,12 @@ export function isClosedByTarget(socket: Socket, isSuspect: boolean): boolean {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== "EAGAIN";
   }
+}
+
+/** Returns all that has been written to the socket's connection, with the handshakes of TLS and of a proxy. */
+export function rawBytesWrittenBy(socket: Socket): number {
+  // A socket through a proxy has no inner one at first.
+  return connectionOf(innerOf(socket) ?? socket)?.bytesWritten ?? 0;
 }
 
 function innerOf(socket: Socket): Socket {

@@ -48,6 +48,7 @@ const MAX_UNSEEN_CLOSE_MS = 0.2;
 interface Handle {
   readonly fd: number;
   readonly bytesRead: number;
+  readonly bytesWritten: number;
   readonly _parent?: Handle;
 }
 
@@ -281,7 +282,7 @@ function onUnread(peek: Peek): void {
   byFd.get(peek.fd)?.note(peek);
 }
 
-function connectionOf(socket: Socket): Handle | null {
+export function connectionOf(socket: Socket): Handle | null {
   let handle = (Reflect.get(socket, "_handle") ?? null) as Handle | null;
   while (handle?._parent !== undefined) handle = handle._parent;
   return handle;

@@ -8,9 +8,18 @@ import type { Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
 import { asleepUntilMs, noteWork } from "./stalls.ts";
 
-/** The turns are timed while any socket is being opened, or any of these sockets has bytes left to write. */
+/** With thousands of connections under way, some turns skip `afterTurn`, so that it takes only a small part of the time. */
+const MIN_INTERVAL_PER_OPENING_MS = 0.002;
+
+/** A connection that is being opened. */
+export interface Opening {
+  afterTurn(): void;
+}
+
+/** The turns are timed while any connection is being opened, or any of these sockets has bytes left to write. */
 const writing = new Set<Socket>();
-let opening = 0;
+const openings = new Set<Opening>();
+let openingsCalledMs = 0;
 let isTiming = false;
 let lastTurnMs = 0;
 let turnBeforeMs = 0;
@@ -21,14 +30,13 @@ export function watchWrite(socket: Socket): void {
   timeTurns();
 }
 
-/** Call this when a socket begins to connect, and `endOpening` when it is open or has failed. */
-export function beginOpening(): void {
-  opening++;
+export function watchOpening(opening: Opening): void {
+  openings.add(opening);
   timeTurns();
 }
 
-export function endOpening(): void {
-  opening--;
+export function unwatchOpening(opening: Opening): void {
+  openings.delete(opening);
 }
 
 function timeTurns(): void {
@@ -37,10 +45,15 @@ function timeTurns(): void {
 }
 
 function onTurn(): void {
+  const nowMs = monotonicMs();
+  if (nowMs - openingsCalledMs >= openings.size * MIN_INTERVAL_PER_OPENING_MS) {
+    openingsCalledMs = nowMs;
+    for (const opening of openings) opening.afterTurn();
+  }
   turnBeforeMs = lastTurnMs;
-  lastTurnMs = monotonicMs();
+  lastTurnMs = nowMs;
   isTiming = false;
-  if (isAnyWriting() || opening > 0) timeTurns();
+  if (isAnyWriting() || openings.size > 0) timeTurns();
 }
 
 function isAnyWriting(): boolean {

@@ -43,11 +43,8 @@ const all = new WeakMap<Recorder, OwnDelays>();
 
 export class OwnDelays {
   readonly #series: Recorder;
+  readonly #addedSlots = new Map<string, number>();
   #readSlot: number | null = null;
-  #addedSlot: number | null = null;
-  #arrivalSlot: number | null = null;
-  #setupSlot: number | null = null;
-  #anySlot: number | null = null;
   #pauseSlot: number | null = null;
   #readsBeforePeek = 0;
   /** The time since the last sample of `PAUSE` was due. */
@@ -67,48 +64,36 @@ export class OwnDelays {
     const read = endMs === lastRead.receivedMs ? lastRead : null;
     const awaitedRead = firstByteMs > 0 && error === null;
     if (read?.unread || !awaitedRead) this.#recordReadDelay(read === null ? 0 : read.readMs - endMs);
-    const blockedMs = read?.unread?.endResponse() ?? 0;
     if (awaitedRead && read === null) noteWork(monotonicMs());
-    const addedMs = blockedMs + this.#addedBeforeSending(exchange, endMs - durationMs);
-    const waitedMs = endMs - Math.max(startMs, writtenMs);
-    const lateMs = awaitedRead ? Math.min(waitedMs, read?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs)) : 0;
-    // If other bytes turn out to follow the response, the time of its end was theirs.
-    const ifFollowedMs = awaitedRead && read !== null ? Math.min(waitedMs, read.doubtMs) : lateMs;
-    const mostLateMs = Math.max(lateMs, ifFollowedMs);
-    // The receiving phase starts early by the doubt about its first byte, and a late end adds to that.
-    const earlyMs = awaitedRead && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
-    const beforeEndMs = Math.max(addedMs, blockedMs + earlyMs);
-    const toArrivalMs = this.#addToArrivals(exchange);
-    const toDurationMs = Math.min(durationMs, addedMs + mostLateMs);
-    const toAnyMs = Math.max(toArrivalMs, Math.min(durationMs, beforeEndMs + mostLateMs));
-    if (toAnyMs < MIN_STALL_MS) return;
-    const isAnyLate = Math.max(toArrivalMs, beforeEndMs + lateMs) >= MIN_STALL_MS;
-    if (isAnyLate) this.#addToAny(toAnyMs);
-    if (addedMs + lateMs >= MIN_STALL_MS) this.#add(toDurationMs);
-    else if (read !== null) read.ifFollowed = this.#laterAdding(toDurationMs, isAnyLate ? 0 : toAnyMs);
-  }
 
-  #laterAdding(toDurationMs: number, toAnyMs: number): () => void {
-    return () => {
-      this.#add(toDurationMs);
-      this.#addToAny(toAnyMs);
-    };
+    // The end may be `lateMs` late. If other bytes turn out to follow the response, the time of its end was theirs.
+    const waitedMs = awaitedRead ? endMs - Math.max(startMs, writtenMs) : 0;
+    const lateMs = Math.min(waitedMs, read?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs));
+    const ifFollowedMs = Math.max(lateMs, Math.min(waitedMs, read?.doubtMs ?? 0));
+
+    // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
+    const inSetupMs = addedToSetupOf(exchange);
+    const blockedMs = read?.unread?.endResponse() ?? 0;
+    const toDurationMs = blockedMs + addedUntilSent(exchange, endMs - durationMs, inSetupMs);
+    const earlyMs = awaitedRead && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
+    const toEitherMs = Math.max(toDurationMs, blockedMs + earlyMs);
+    const toArrivalMs = addedToArrivalsOf(exchange, inSetupMs);
+
+    this.#add(ADDED_TO_SETUP, inSetupMs);
+    this.#add(ADDED_TO_ARRIVAL, toArrivalMs);
+    this.#addNowOrIfFollowed(ADDED_DELAY, toDurationMs + lateMs, Math.min(durationMs, toDurationMs + ifFollowedMs));
+    this.#addNowOrIfFollowed(
+      ADDED_TO_ANY,
+      Math.max(toArrivalMs, toEitherMs + lateMs),
+      Math.max(toArrivalMs, Math.min(durationMs, toEitherMs + ifFollowedMs)),
+    );
   }
 
   /** Call this for a stream that is still open when its iteration is interrupted. */
   onOpenStream(exchange: Exchange): void {
-    this.#addToAny(this.#addToArrivals(exchange));
-  }
-
-  /** Records and returns the doubt about the times of a first byte and of events, with the delay until the request had left. */
-  #addToArrivals({ startMs, setup, writtenMs, sentByMs = 0, firstByteDoubtMs = 0, eventDoubtMs }: Exchange): number {
-    // The time to a first event includes connecting, and the wait for a first byte does not.
-    const fromMs = eventDoubtMs === undefined ? writtenMs : startMs;
-    const busyMs = eventDoubtMs === undefined ? 0 : (setup?.busyMs ?? 0);
-    const stalledMs = stalledUntilMs > fromMs ? stalledBetween(fromMs, Math.max(writtenMs, sentByMs)) : 0;
-    const addedMs = busyMs + stalledMs + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
-    if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#arrivalSlot ??= this.#intern(ADDED_TO_ARRIVAL)), addedMs);
-    return addedMs;
+    const addedMs = addedToArrivalsOf(exchange, addedToSetupOf(exchange));
+    this.#add(ADDED_TO_ARRIVAL, addedMs);
+    this.#add(ADDED_TO_ANY, addedMs);
   }
 
   /**
@@ -122,21 +107,9 @@ export class OwnDelays {
     this.#series.observe(slot, delayMs);
   }
 
-  /** Returns what the thread may have added from `fromMs` until the request had left, and records it for the setup. */
-  #addedBeforeSending({ startMs, setup, writtenMs, sentByMs = 0 }: Exchange, fromMs: number): number {
-    if (!setup && stalledUntilMs <= startMs) return 0;
-    const readyMs = setup ? startMs + setup.blockedMs + setup.connectingMs + setup.tlsMs : startMs;
-    const busyMs = setup?.busyMs ?? 0;
-    const inSetupMs = busyMs + stalledBetween(startMs + (setup?.blockedMs ?? 0), readyMs);
-    if (inSetupMs >= MIN_STALL_MS) this.#series.observe((this.#setupSlot ??= this.#intern(ADDED_TO_SETUP)), inSetupMs);
-    // A script's duration begins after the setup.
-    const busySinceMs = Math.max(0, Math.min(busyMs, readyMs - fromMs));
-    return busySinceMs + stalledBetween(fromMs, Math.max(readyMs, writtenMs, sentByMs));
-  }
-
   /** Records what a child process has measured of itself, up to `runMs` after the start of the run. */
   onBatch({ addedMs = [], pausesMs = [], elapsedMs, busyMs, cpuMs }: ProcessPeriod, runMs: number): void {
-    for (const ms of addedMs) this.#add(ms);
+    for (const ms of addedMs) this.#add(ADDED_DELAY, ms);
     for (const ms of pausesMs) this.onPeriod(ms, ms, runMs);
     const pausedMs = pausesMs.reduce((sum, ms) => sum + ms, 0);
     this.onPeriod(elapsedMs - pausedMs, 0, runMs);
@@ -149,13 +122,29 @@ export class OwnDelays {
       this.#series.add(this.#series.intern({ metric: STARVED, tags: [] }, "counter"), Math.min(elapsedMs, runMs));
   }
 
-  /** Records the most that the generator can have added to the duration of one request. */
-  #add(addedMs: number): void {
-    if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#addedSlot ??= this.#intern(ADDED_DELAY)), addedMs);
+  /** Records the most that the generator can have added to a time of one request. */
+  #add(metric: string, addedMs: number): void {
+    if (addedMs >= MIN_STALL_MS) this.#observe(metric, addedMs);
   }
 
-  #addToAny(addedMs: number): void {
-    if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#anySlot ??= this.#intern(ADDED_TO_ANY)), addedMs);
+  /** A request is recorded only once, so it gets `ifFollowedMs` even if `aloneMs` is already enough to report it. */
+  #addNowOrIfFollowed(metric: string, aloneMs: number, ifFollowedMs: number): void {
+    if (ifFollowedMs < MIN_STALL_MS) return;
+    if (aloneMs >= MIN_STALL_MS) this.#observe(metric, ifFollowedMs);
+    else this.#observeIfFollowed(metric, ifFollowedMs);
+  }
+
+  #observeIfFollowed(metric: string, addedMs: number): void {
+    const earlier = lastRead.ifFollowed;
+    lastRead.ifFollowed = () => {
+      earlier?.();
+      this.#observe(metric, addedMs);
+    };
+  }
+
+  #observe(metric: string, addedMs: number): void {
+    const slot = this.#addedSlots.getOrInsertComputed(metric, () => this.#intern(metric));
+    this.#series.observe(slot, addedMs);
   }
 
   /** Samples a period that ended with a pause of `pausedMs`, which may be 0, at `runMs` after the start of the run. */
@@ -173,4 +162,33 @@ export class OwnDelays {
   #intern(metric: string): number {
     return this.#series.intern({ metric, tags: [] }, "trend");
   }
+}
+
+function addedToSetupOf({ startMs, setup }: Exchange): number {
+  if (!setup) return 0;
+  const fromMs = startMs + setup.blockedMs;
+  return setup.addedMs ?? stalledBetween(fromMs, fromMs + setup.connectingMs + setup.tlsMs);
+}
+
+/** Returns what the generator may have added from `fromMs` until the request had left. */
+function addedUntilSent(
+  { startMs, setup, writtenMs, sentByMs = 0 }: Exchange,
+  fromMs: number,
+  inSetupMs: number,
+): number {
+  const sentMs = Math.max(writtenMs, sentByMs);
+  if (!setup) return stalledUntilMs > fromMs ? stalledBetween(fromMs, sentMs) : 0;
+  const connectMs = startMs + setup.blockedMs;
+  const readyMs = connectMs + setup.connectingMs + setup.tlsMs;
+  // A plan's duration begins before the setup, and a script's after it.
+  const sinceMs = Math.max(0, Math.min(inSetupMs, readyMs - fromMs));
+  return stalledBetween(fromMs, connectMs) + sinceMs + stalledBetween(Math.max(fromMs, readyMs), sentMs);
+}
+
+/** Returns the doubt about the times of a first byte and of events, with the delay until the request had left. */
+function addedToArrivalsOf(exchange: Exchange, inSetupMs: number): number {
+  const { startMs, writtenMs, endMs, firstByteDoubtMs = 0, eventDoubtMs } = exchange;
+  // The time to a first event includes connecting, and the wait for a first byte does not.
+  const fromMs = eventDoubtMs === undefined ? writtenMs || endMs : startMs;
+  return addedUntilSent(exchange, fromMs, inSetupMs) + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
 }

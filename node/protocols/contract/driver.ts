@@ -120,11 +120,8 @@ export interface Setup {
   readonly connectingMs: number;
   /** The duration of the TLS handshake, or 0 without TLS. */
   readonly tlsMs: number;
-  /**
-   * The most that the thread's work has added to connecting and the handshake, apart from its stalls. That is the work for
-   * this connection, and the work for others while a step of this one was due.
-   */
-  readonly busyMs?: number | undefined;
+  /** The most that the generator may have added to connecting and the handshake. If absent, all its stalls count. */
+  readonly addedMs?: number | undefined;
 }
 
 /**

@@ -7,8 +7,8 @@ import type { Renewable } from "../../net/address-book.ts";
 import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
-import type { PreparedRequest } from "../contract/driver.ts";
 import type { ConnectTimings } from "../contract/connect-timings.ts";
+import type { PreparedRequest, Setup } from "../contract/driver.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";
@@ -77,8 +77,9 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   readonly #device: Device;
   readonly #beganMs = monotonicMs();
   readonly #onClosed: () => void;
-  #tlsMs = 0;
-  #busyMs = 0;
+  /** The timings of the transport's latest socket, and what the generator may have added before that began. */
+  #timings: ConnectTimings | null = null;
+  #addedBeforeMs = 0;
   #isOpen = false;
   #hasSent = false;
   /** True if the connection is to be closed after the message in flight. */
@@ -127,9 +128,9 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     if (this.#isOpen) this.#write(call);
   }
 
-  onConnected({ tlsMs, busyMs }: ConnectTimings): void {
-    this.#tlsMs = tlsMs;
-    this.#busyMs += busyMs;
+  onConnected(timings: ConnectTimings): void {
+    this.#addedBeforeMs += this.#timings?.addedUntil(timings.openedMs) ?? 0;
+    this.#timings = timings;
   }
 
   onOpen(): void {
@@ -137,11 +138,21 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     this.#isOpen = true;
     const call = this.#call;
     if (call === null) return;
-    const connectingMs = Math.max(0, monotonicMs() - this.#beganMs - this.#tlsMs);
-    const blockedMs = Math.max(0, this.#beganMs - call.startMs);
-    call.setup = { blockedMs, connectingMs, tlsMs: this.#tlsMs, busyMs: this.#busyMs };
+    call.setup = this.#setupOf(call.startMs, monotonicMs());
     if (call.mayBegin()) this.#write(call);
     else this.#call = null;
+  }
+
+  #setupOf(startMs: number, readyMs: number): Setup {
+    const timings = this.#timings;
+    const elapsedMs = readyMs - this.#beganMs;
+    const tlsMs = timings?.tlsMs ?? 0;
+    return {
+      blockedMs: Math.max(0, this.#beganMs - startMs),
+      connectingMs: Math.max(0, elapsedMs - tlsMs),
+      tlsMs,
+      addedMs: timings === null ? undefined : Math.min(elapsedMs, this.#addedBeforeMs + timings.addedUntil(readyMs)),
+    };
   }
 
   onBytes(sizeBytes: number): void {

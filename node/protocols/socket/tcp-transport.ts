@@ -4,8 +4,8 @@ import type { Socket } from "node:net";
 import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-details.ts";
 import { errorOf } from "../../metrics/errors/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
-import { piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
 import { ConnectTimings } from "../contract/connect-timings.ts";
+import { piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 

@@ -47,7 +47,7 @@ function record({
 
 const unread = (ms) => ({ endResponse: () => ms });
 const setup = { blockedMs: 12, connectingMs: 3, tlsMs: 15 };
-const busy = { ...setup, busyMs: 3 };
+const busy = { ...setup, addedMs: 3 };
 
 for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["a read that is under 2 ms late", { read: { lateMs: 1.9 } }, []],
@@ -65,6 +65,8 @@ for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["short work for a script's setup", { written: 150, end: 160, duration: 10, setup: busy }, [], [], [3]],
   ["short work for a plan's setup", { written: 150, end: 160, setup: busy }, [3], [], [3]],
   ["short work for a stream's setup", { written: 150, end: 160, setup: busy, eventDoubtMs: 0 }, [3], [3], [3]],
+  ["a stall while the target was in its handshake", { start: 90, written: 120, setup: { ...setup, addedMs: 1 } }, [3]],
+  ["a stall before a request that was never written", { written: -BASE_MS, setup: { ...busy, addedMs: 0 } }, []],
   ["a doubtful first byte", { firstByteDoubtMs: 2 }, [], [2]],
   ["a stall before a stream's request", { start: 90, written: 115, eventDoubtMs: 1 }, [10], [11]],
   ["a stall before a stream whose events are exact", { start: 90, written: 115, eventDoubtMs: 0 }, [10], [10]],

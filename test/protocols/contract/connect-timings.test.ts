@@ -5,7 +5,7 @@ import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { ConnectTimings } from "../../../node/protocols/contract/connect-timings.ts";
 import { monotonicMs } from "../../../node/timing/clock.ts";
-import { stalledBetween } from "../../../node/timing/stalls.ts";
+import { notedNowMs, stalledBetween } from "../../../node/timing/stalls.ts";
 
 let [nowMs, idleMs] = [1e6, 0];
 Object.defineProperty(performance.nodeTiming, "idleTime", { get: () => idleMs });
@@ -47,21 +47,36 @@ test("a handshake is delayed by the short work for those before it, and not by t
   }
   assert.equal(stalledBetween(startMs, monotonicMs()), 0);
   assert.deepEqual(
-    setups.map(({ busyMs }) => Math.round(busyMs)),
+    setups.map(({ addedMs }) => Math.round(addedMs)),
     sockets.map((_, i) => 2 * (i + 1)),
   );
   assert.equal(endTurn(), false);
 });
 
-test("a stall is not counted twice, and a failed connection ends the timing of turns", (t) => {
+test("a stall counts if a step without an event has waited for it, and not while the target has its turn", (t) => {
+  const endTurn = holdLoop(t);
+  const socket = Object.assign(new EventEmitter(), { _handle: { bytesWritten: 0 } });
+  const timings = new ConnectTimings(socket, true, () => {});
+  const turn = (stallMs, work = () => {}) => {
+    sleep(20);
+    nowMs += stallMs;
+    work();
+    notedNowMs();
+    endTurn();
+  };
+  turn(0, () => socket.emit("connect"));
+  turn(100);
+  turn(30, () => (socket._handle.bytesWritten += 90));
+  turn(100);
+  turn(4, () => socket.emit("secureConnect"));
+  assert.equal(Math.round(timings.addedUntil(monotonicMs())), 34);
+});
+
+test("a failed connection ends the timing of turns", (t) => {
   const endTurn = holdLoop(t);
   const socket = new EventEmitter();
   const timings = new ConnectTimings(socket, true, assert.fail);
-  socket.emit("connectionAttempt");
-  nowMs += 30;
-  socket.emit("connect");
-  const stalledMs = stalledBetween(monotonicMs() - 30, monotonicMs());
-  assert.deepEqual([timings.busyMs < 0.01, Math.round(stalledMs), endTurn()], [true, 30, true]);
+  assert.deepEqual([timings.tlsMs, endTurn()], [0, true]);
   socket.emit("close");
   assert.equal(endTurn(), false);
 });

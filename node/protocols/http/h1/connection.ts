@@ -15,8 +15,8 @@ import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } 
 import { monotonicMs } from "../../../timing/clock.ts";
 import { lastRead, type Read, receivedMs, withRead } from "../../../timing/receive-times.ts";
 import { watchWrite } from "../../../timing/turns.ts";
-import { writePieces } from "../../contract/request-body.ts";
 import { ConnectTimings } from "../../contract/connect-timings.ts";
+import { writePieces } from "../../contract/request-body.ts";
 import { takeSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";

@@ -347,7 +347,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   #ready(): void {
     this.isReady = true;
     const surplus = this.#waiting.splice(Math.max(1, this.#maxStreams));
-    const readyMs = this.#timings.noteStep(this.#readMs - lastRead.doubtMs);
+    const readyMs = monotonicMs();
     for (const call of this.#waiting) call.setUp(this.#timings.setupOf(call.startMs, readyMs));
     for (const call of surplus) this.#owner.move(call, NO_STREAM);
   }

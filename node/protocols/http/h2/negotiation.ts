@@ -27,12 +27,12 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     // Even if the HTTP/1.1 connection was already open, the declined HTTP/2 attempt took time that must be reported.
     const setup = this.last?.setup ?? (this.#declined && NO_SETUP);
     if (setup === null) return null;
-    const { connectingMs, tlsMs, busyMs = 0 } = this.#declined ?? NO_SETUP;
+    const { connectingMs, tlsMs, addedMs = 0 } = this.#declined ?? NO_SETUP;
     return {
       blockedMs: Math.max(0, setup.blockedMs + this.last!.startMs - this.startMs - connectingMs - tlsMs),
       connectingMs: setup.connectingMs + connectingMs,
       tlsMs: setup.tlsMs + tlsMs,
-      busyMs: (setup.busyMs ?? 0) + busyMs,
+      addedMs: (setup.addedMs ?? 0) + addedMs,
     };
   }
 

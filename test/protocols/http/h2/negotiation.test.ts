@@ -28,6 +28,6 @@ for (const isDeclined of [true, false]) {
     });
     if (isDeclined) http2.settle({ error: "version", setup: null, startMs: offer.startMs });
     (isDeclined ? http1 : http2).settle({ error: null, setup: null, startMs: offer.startMs + 7 });
-    assert.deepEqual(offer.setup, isDeclined ? { blockedMs: 7, connectingMs: 0, tlsMs: 0, busyMs: 0 } : null);
+    assert.deepEqual(offer.setup, isDeclined ? { blockedMs: 7, connectingMs: 0, tlsMs: 0, addedMs: 0 } : null);
   });
 }
