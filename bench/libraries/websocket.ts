@@ -5,7 +5,7 @@ import type { ClientRequest } from "node:http";
 import { WebSocket } from "ws";
 import type { OpenCount } from "../../node/budget/open-count.ts";
 import { type Endpoint, openSocket } from "../../node/net/socket.ts";
-import { ConnectTimings } from "../../node/protocols/http/connect-timings.ts";
+import { ConnectTimings } from "../../node/protocols/contract/connect-timings.ts";
 import type { ConnectionListener, Opener } from "../../node/protocols/ws/connection.ts";
 import type { Offer } from "../../node/protocols/ws/handshake.ts";
 
