@@ -1,7 +1,7 @@
 // Carries one request of `fetch` through the VU's session, and passes its response on as it arrives.
 
 import { type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-details.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../protocols/contract/driver.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { OVER_BUDGET } from "../../protocols/http/body.ts";
 import { LastExchange } from "../../protocols/http/last-exchange.ts";
 import { cancellationOf, isEndless } from "./open-responses.ts";
@@ -47,10 +47,6 @@ export class FetchCall extends LastExchange implements Call, Sink {
 
   get waitingSinceMs(): number | null {
     return this.#isStream ? null : this.startMs;
-  }
-
-  override get setup(): Setup | null | undefined {
-    return this.last?.setup;
   }
 
   override get errorCode(): string | undefined {

@@ -36,7 +36,11 @@ export abstract class LastExchange implements Exchange {
     return this.errorDetail?.kind ?? this.last?.error ?? null;
   }
 
-  abstract get setup(): Setup | null | undefined;
+  /** The phases count from `startMs`, so the time before the last request began is part of `blockedMs`. */
+  get setup(): Setup | null | undefined {
+    const setup = this.last?.setup;
+    return setup && { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
+  }
 
   get writtenMs(): number {
     return this.last?.writtenMs ?? 0;

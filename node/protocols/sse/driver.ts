@@ -75,10 +75,6 @@ class Stream extends LastExchange implements Call, Sink {
     return this.#call.hasHeaders ?? true;
   }
 
-  override get setup(): Exchange["setup"] {
-    return this.last?.setup;
-  }
-
   override get endMs(): number {
     return this.#completedMs ?? super.endMs;
   }

@@ -34,10 +34,6 @@ export class MeteredStream extends LastExchange implements Call, Sink {
     return this.#call.hasHeaders ?? true;
   }
 
-  override get setup(): Exchange["setup"] {
-    return this.last?.setup;
-  }
-
   get eventDoubtMs(): number | undefined {
     return this.tokens.isOfModel ? this.tokens.doubtMs : undefined;
   }
