@@ -30,6 +30,9 @@ const STARVED_CORES = 0.25;
 /** A starved process also sees pauses for this part of the time, which ordinary scheduling stays below. */
 const MIN_STARVED_PAUSES = 0.1;
 
+/** If a request has left within this time, all of that counts as the generator's own work. */
+const MAX_SENDING_WORK_MS = 2 * MIN_STALL_MS;
+
 /** A child process's measurements of itself for one batch of results (child/contract.ts). */
 interface ProcessPeriod {
   readonly elapsedMs: number;
@@ -74,18 +77,21 @@ export class OwnDelays {
     // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
     const inSetupMs = addedToSetupOf(exchange);
     const blockedMs = read?.unread?.endResponse() ?? 0;
-    const toDurationMs = blockedMs + addedUntilSent(exchange, endMs - durationMs, inSetupMs);
+    const untilSentMs = addedUntilSent(exchange, endMs - durationMs, inSetupMs);
+    const toDurationMs = blockedMs + untilSentMs;
     const earlyMs = awaitedRead && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
     const toEitherMs = Math.max(toDurationMs, blockedMs + earlyMs);
     const toArrivalMs = addedToArrivalsOf(exchange, inSetupMs);
+    // Sending and waiting together are the time to the first byte.
+    const beforeEndMs = Math.max(toArrivalMs, untilSentMs + (exchange.firstByteDoubtMs ?? 0));
 
     this.#add(ADDED_TO_SETUP, inSetupMs);
     this.#add(ADDED_TO_ARRIVAL, toArrivalMs);
     this.#addNowOrIfFollowed(ADDED_DELAY, toDurationMs + lateMs, Math.min(durationMs, toDurationMs + ifFollowedMs));
     this.#addNowOrIfFollowed(
       ADDED_TO_ANY,
-      Math.max(toArrivalMs, toEitherMs + lateMs),
-      Math.max(toArrivalMs, Math.min(durationMs, toEitherMs + ifFollowedMs)),
+      Math.max(beforeEndMs, toEitherMs + lateMs),
+      Math.max(beforeEndMs, Math.min(durationMs, toEitherMs + ifFollowedMs)),
     );
   }
 
@@ -171,18 +177,24 @@ function addedToSetupOf({ startMs, setup }: Exchange): number {
 }
 
 /** Returns what the generator may have added from `fromMs` until the request had left. */
-function addedUntilSent(
-  { startMs, setup, writtenMs, sentByMs = 0 }: Exchange,
-  fromMs: number,
-  inSetupMs: number,
-): number {
-  const sentMs = Math.max(writtenMs, sentByMs);
-  if (!setup) return stalledUntilMs > fromMs ? stalledBetween(fromMs, sentMs) : 0;
+function addedUntilSent(exchange: Exchange, fromMs: number, inSetupMs: number): number {
+  const { startMs, setup } = exchange;
+  if (!setup) return addedToSending(exchange, fromMs);
   const connectMs = startMs + setup.blockedMs;
   const readyMs = connectMs + setup.connectingMs + setup.tlsMs;
   // A plan's duration begins before the setup, and a script's after it.
   const sinceMs = Math.max(0, Math.min(inSetupMs, readyMs - fromMs));
-  return stalledBetween(fromMs, connectMs) + sinceMs + stalledBetween(Math.max(fromMs, readyMs), sentMs);
+  return stalledBetween(fromMs, connectMs) + sinceMs + addedToSending(exchange, Math.max(fromMs, readyMs));
+}
+
+/**
+ * Work that is too short for a stall still adds to the other delays. But a long sending may be a wait for the target, and
+ * so may one without a response, which ends with a broker's acknowledgement.
+ */
+function addedToSending({ writtenMs, sentByMs = 0, firstByteMs }: Exchange, fromMs: number): number {
+  const sentMs = Math.max(writtenMs, sentByMs);
+  if (firstByteMs > 0 && sentMs - fromMs < MAX_SENDING_WORK_MS) return Math.max(0, sentMs - fromMs);
+  return stalledUntilMs > fromMs ? stalledBetween(fromMs, sentMs) : 0;
 }
 
 /** Returns the doubt about the times of a first byte and of events, with the delay until the request had left. */

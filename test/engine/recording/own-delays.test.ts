@@ -67,6 +67,9 @@ for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["short work for a stream's setup", { written: 150, end: 160, setup: busy, eventDoubtMs: 0 }, [3], [3], [3]],
   ["a stall while the target was in its handshake", { start: 90, written: 120, setup: { ...setup, addedMs: 1 } }, [3]],
   ["a stall before a request that was never written", { written: -BASE_MS, setup: { ...busy, addedMs: 0 } }, []],
+  ["short work before the write and a read that is a little late", { written: 121.5, read: { lateMs: 1 } }, [2.5]],
+  ["a long upload and a read that is a little late", { written: 130, read: { lateMs: 1 } }, []],
+  ["a broker's quick acknowledgement", { written: 123, end: 123, firstByteMs: 0 }, []],
   ["a doubtful first byte", { firstByteDoubtMs: 2 }, [], [2]],
   ["a stall before a stream's request", { start: 90, written: 115, eventDoubtMs: 1 }, [10], [11]],
   ["a stall before a stream whose events are exact", { start: 90, written: 115, eventDoubtMs: 0 }, [10], [10]],
@@ -84,6 +87,10 @@ test("a doubtful end is reported once other bytes turn out to follow the respons
   assert.deepEqual(valuesOf(ADDED_DELAY), []);
   lastRead.ifFollowed();
   assert.deepEqual([ADDED_DELAY, ADDED_TO_ANY].map(valuesOf), [[6], [6]]);
+});
+
+test("short work before the write and a small doubt add up in the time to the first byte", () => {
+  assert.deepEqual(record({ written: 121.5, firstByteDoubtMs: 1 })(ADDED_TO_ANY), [2.5]);
 });
 
 test("a request with a doubtful first byte and a doubtful end is counted once", () => {
