@@ -162,10 +162,14 @@ function inflates(
   limits = INFLATED,
   quantileOf: Quantile = quantile,
 ): boolean {
-  if (sketchCount(added) < MIN_DELAYED_REQUESTS) return false;
+  const requests = sketchCount(added);
+  if (requests < MIN_DELAYED_REQUESTS) return false;
+  // That many requests were delayed by at least this much. In a small run, a percentile alone rests on fewer.
+  const sharedMs = trendQuantile(added, 1 - (MIN_DELAYED_REQUESTS - 0.5) / requests);
   const timeAt = (q: number): number => (sketchCount(times) === 0 ? 0 : quantileOf(times, q));
   return limits.some(
-    ({ q, minMs, minFraction }) => addedAt(added, total, q) >= Math.max(minMs, minFraction * timeAt(q)),
+    ({ q, minMs, minFraction }) =>
+      Math.min(sharedMs, addedAt(added, total, q)) >= Math.max(minMs, minFraction * timeAt(q)),
   );
 }
 

@@ -54,6 +54,11 @@ for (const [requests, addedMs, durationMs, isInflated] of [
   });
 }
 
+it("small delays do not make up the ten requests that a warning needs", () => {
+  const verdictOf = (large) => generatorWith([trend(ADDED_DELAY, [...times(large, 20), ...times(30, 3)])]).verdict;
+  assert.deepEqual([9, 10].map(verdictOf), ["ok", "strained"]);
+});
+
 it("a single delay shows in the maximum, and a delayed handshake is reported apart", () => {
   const { addedDelay } = generatorWith([trend(ADDED_DELAY, [3]), trend(ADDED_TO_SETUP, [7])]);
   assert.deepEqual([addedDelay["p(99)"], addedDelay.max, addedDelay.connecting.max], [0, 3, 7]);
