@@ -42,6 +42,13 @@ interface ProcessPeriod {
   readonly pausesMs?: readonly number[];
 }
 
+/** What may have delayed the end of a response: its read, other bytes behind it, and a target that had to wait. */
+interface EndDelays {
+  readonly lateMs: number;
+  readonly ifFollowedMs: number;
+  readonly blockedMs: number;
+}
+
 const all = new WeakMap<Recorder, OwnDelays>();
 
 export class OwnDelays {
@@ -73,13 +80,23 @@ export class OwnDelays {
     const waitedMs = awaitedRead ? endMs - Math.max(startMs, writtenMs) : 0;
     const lateMs = Math.min(waitedMs, read?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs));
     const ifFollowedMs = Math.max(lateMs, Math.min(waitedMs, read?.doubtMs ?? 0));
+    const blockedMs = read?.unread?.endResponse() ?? 0;
 
+    // Most requests have no delay to report, which a rough sum shows at less cost.
+    const { setup, sentByMs = 0, firstByteDoubtMs = 0, eventDoubtMs = 0 } = exchange;
+    const sendingMs = Math.max(startMs, writtenMs, sentByMs) - startMs;
+    if (!setup && sendingMs + firstByteDoubtMs + eventDoubtMs + blockedMs + ifFollowedMs < MIN_STALL_MS) return;
+    this.#recordAdded(exchange, durationMs, { lateMs, ifFollowedMs, blockedMs });
+  }
+
+  #recordAdded(exchange: Exchange, durationMs: number, { lateMs, ifFollowedMs, blockedMs }: EndDelays): void {
+    const { firstByteMs, endMs, error } = exchange;
     // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
     const inSetupMs = addedToSetupOf(exchange);
-    const blockedMs = read?.unread?.endResponse() ?? 0;
     const untilSentMs = addedUntilSent(exchange, endMs - durationMs, inSetupMs);
     const toDurationMs = blockedMs + untilSentMs;
-    const earlyMs = awaitedRead && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
+    const hasReceiving = error === null && firstByteMs > 0 && endMs > firstByteMs;
+    const earlyMs = hasReceiving ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
     const toEitherMs = Math.max(toDurationMs, blockedMs + earlyMs);
     const toArrivalMs = addedToArrivalsOf(exchange, inSetupMs);
     // Sending and waiting together are the time to the first byte.
