@@ -628,7 +628,7 @@ export const SUMMARY = v.object({
     /** Whether responses were timed by the kernel's timestamps, when they were read, or some in each way. */
     timing: optional(v.picklist(["kernel", "read", "mixed"])),
     /**
-     * The most that the generator may have added to durations, or to the times of first bytes and of events.
+     * The most that the generator may have added to durations, to their phases, or to the times of events.
      * `connecting` has the same for the times of connecting and of the TLS handshake, if it may have added to those.
      */
     addedDelay: optional(v.object({ ...ADDED_DELAY.entries, connecting: optional(ADDED_DELAY) })),

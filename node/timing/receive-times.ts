@@ -255,7 +255,7 @@ function beforeReads(): void {
   if (nowMs - emptyMs > MAX_UNNOTED_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) noteUnread(nowMs);
 }
 
-/** Without this, the first response after a handshake would seem to have begun with the handshake's last message. */
+/** Finds noted bytes that TLS has kept for itself. The next response would otherwise seem to have begun with them. */
 function findSkipped(): void {
   for (const unread of notedInLastTurn) unread.checkIfSkipped();
   for (const unread of notedInThisTurn) unread.checkIfSkipped();

@@ -164,12 +164,12 @@ function inflates(
 ): boolean {
   const requests = sketchCount(added);
   if (requests < MIN_DELAYED_REQUESTS) return false;
-  // That many requests were delayed by at least this much. In a small run, a percentile alone rests on fewer.
-  const sharedMs = trendQuantile(added, 1 - (MIN_DELAYED_REQUESTS - 0.5) / requests);
+  // In a small run a percentile rests on very few requests, so the ten largest delays must all reach the limit too.
+  const tenthLargestMs = trendQuantile(added, 1 - (MIN_DELAYED_REQUESTS - 0.5) / requests);
   const timeAt = (q: number): number => (sketchCount(times) === 0 ? 0 : quantileOf(times, q));
   return limits.some(
     ({ q, minMs, minFraction }) =>
-      Math.min(sharedMs, addedAt(added, total, q)) >= Math.max(minMs, minFraction * timeAt(q)),
+      Math.min(tenthLargestMs, addedAt(added, total, q)) >= Math.max(minMs, minFraction * timeAt(q)),
   );
 }
 

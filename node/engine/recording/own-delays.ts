@@ -91,10 +91,10 @@ export class OwnDelays {
 
   #recordAdded(exchange: Exchange, durationMs: number, { lateMs, ifFollowedMs, blockedMs }: EndDelays): void {
     const { firstByteMs, endMs, error } = exchange;
-    // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
     const inSetupMs = addedToSetupOf(exchange);
     const untilSentMs = addedUntilSent(exchange, endMs - durationMs, inSetupMs);
     const toDurationMs = blockedMs + untilSentMs;
+    // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
     const hasReceiving = error === null && firstByteMs > 0 && endMs > firstByteMs;
     const earlyMs = hasReceiving ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
     const toEitherMs = Math.max(toDurationMs, blockedMs + earlyMs);

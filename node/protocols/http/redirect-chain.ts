@@ -41,8 +41,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   override get setup(): Setup | null | undefined {
     const last = this.last;
     if (last === null || this.#isFirst || last.setup === undefined) return last?.setup;
-    const { blockedMs = 0, connectingMs = 0, tlsMs = 0, addedMs } = last.setup ?? {};
-    return { blockedMs: blockedMs + last.startMs - this.startMs, connectingMs, tlsMs, addedMs };
+    return super.setup ?? { blockedMs: last.startMs - this.startMs, connectingMs: 0, tlsMs: 0 };
   }
 
   override get bytesSent(): number {
