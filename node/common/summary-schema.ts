@@ -254,7 +254,35 @@ export const OUTCOME = v.object({
   reasons: v.array(v.string()),
 });
 
-/** A period in which requests waited or failed, and none got an answer. */
+/** One entry of the timeline: a time in which something went wrong, and on which side. */
+export const PERIOD = v.object({
+  kind: v.picklist(["no_answer", "errors", "slow", "agent_lost", "no_quorum", "overloaded", "vu_limit"]),
+  side: v.picklist(["target", "generator", "test", "other_run"]),
+  atSeconds: amount,
+  seconds: amount,
+  /** Up to ten of the endpoints or agents that were affected. Absent if all were, or if it is not known which. */
+  names: optional(v.array(v.string())),
+  /** The requests that failed or were slow. For the side `generator`, the agents that were affected. */
+  count: optional(amount),
+  /** For `errors`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, the main drop reason. */
+  detail: optional(v.string()),
+  /** The fraction of that time's requests or load that was affected. */
+  share: optional(amount),
+  /** Set if every request of that time was affected, or with `no_quorum` the whole swarm. */
+  total: flag,
+  /** Set if `outages` lists the period. */
+  outage: flag,
+  /** Set if the period had not ended when the summary was made, or when the run ended. */
+  ongoing: flag,
+  /** For `slow`, how long the slow requests took on average, and how long the others did. */
+  slowMs: optional(amount),
+  usualMs: optional(amount),
+  /** The load that was not sent because of this period. */
+  missedIterations: optional(amount),
+  missedVuSeconds: optional(amount),
+});
+
+/** A period in which the target, or some of its endpoints, served no request. */
 export const OUTAGE = v.object({
   atSeconds: amount,
   seconds: amount,
@@ -573,7 +601,11 @@ export const SUMMARY = v.object({
    * `__other__`. Only summaries of 0.1.0 lack this field.
    */
   failures: optional(v.array(FAILURE)),
-  /** The 20 longest outages of the target, in their order. Absent if there were none, and in summaries before 0.9. */
+  /** What happened, in the order of the start: the 50 periods that matter most. Absent in summaries before 0.10. */
+  timeline: optional(v.array(PERIOD)),
+  /** The number of lesser periods that `timeline` leaves out. Absent if 0. */
+  timelineOmitted: optional(amount),
+  /** The 20 longest outages of `timeline`, in their order. Absent if there were none, and in summaries before 0.9. */
   outages: optional(v.array(OUTAGE)),
   /** With `trace`, these are the ten slowest sampled requests, the slowest first. */
   slowest: optional(v.array(SLOW_REQUEST)),

@@ -15,6 +15,7 @@ export type LocustResults = InferOutput<typeof schema.LOCUST_RESULTS>;
 export type Metric = InferOutput<typeof schema.METRIC>;
 export type MovedSeries = InferOutput<typeof schema.MOVED_SERIES>;
 export type ObservedSource = InferOutput<typeof schema.OBSERVED_SOURCE>;
+export type Period = InferOutput<typeof schema.PERIOD>;
 export type Outage = InferOutput<typeof schema.OUTAGE>;
 export type Outcome = InferOutput<typeof schema.OUTCOME>;
 export type Part = InferOutput<typeof schema.PART>;

@@ -1,0 +1,161 @@
+// Puts the periods of a run's timeline into words, so that the progress, the verdict and the charts use the same ones.
+
+import { printable } from "../common/printable.ts";
+import { mostSeriousFirst } from "../common/seriousness.ts";
+import type { Outage, Period, Summary } from "../core/summary-type.ts";
+import { clipped } from "./columns.ts";
+import { onOneLine } from "./failures.ts";
+import { counted, duration, firstNames, trim } from "./format.ts";
+import { nounOf } from "./metrics.ts";
+import { hasEnded } from "./state.ts";
+
+/** A text names this many endpoints or agents, and counts the others. */
+const MAX_NAMES = 3;
+/** A name that is longer than a whole line would hide the words around it. */
+const MAX_NAME_COLUMNS = 80;
+
+const ERROR_TEXTS: ReadonlyMap<string, string> = new Map([
+  ["refused", "refused connections"],
+  ["reset", "closed connections"],
+  ["timeout", "timeouts"],
+  ["dns", "DNS errors"],
+  ["tls", "TLS errors"],
+  ["check", "failed checks"],
+  ["other", "errors"],
+]);
+
+const LABELS: Readonly<Record<Period["kind"], string>> = {
+  no_answer: "no answer",
+  errors: "errors",
+  slow: "slow",
+  agent_lost: "agent lost",
+  no_quorum: "no quorum",
+  overloaded: "overloaded",
+  vu_limit: "no free VU",
+};
+
+const time = (seconds: number): string => duration(1000 * Math.round(seconds));
+
+export const briefName = (name: string): string => clipped(printable(name), MAX_NAME_COLUMNS);
+
+/** An endpoint's path stands for its URL, unless the run has several origins. */
+export function endpointText(name: string, { targets = [] }: Summary): string {
+  return briefName(onOneLine(targets.length > 1 ? name : name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")));
+}
+
+/** Returns the timeline. A summary before 0.10 has none, and tells only of its outages and its lost agents. */
+export function periodsOf({ timeline, outages = [], unreported = [], agents }: Summary): readonly Period[] {
+  if (timeline !== undefined) return timeline;
+  const silent = outages.map(({ endpoints, ...rest }: Outage): Period => ({
+    kind: "no_answer",
+    side: "target",
+    outage: true,
+    ...rest,
+    ...(endpoints && { names: endpoints }),
+  }));
+  const lost = [...Map.groupBy(unreported, ({ afterSeconds }) => Math.round(afterSeconds))].map(
+    ([atSeconds, all]): Period => ({
+      kind: "agent_lost",
+      side: "generator",
+      atSeconds,
+      seconds: Math.max(...all.map(({ maxSeconds }) => maxSeconds)),
+      names: all.map(({ agent }) => agent),
+      count: all.length,
+      share: all.length / Math.max(all.length, agents.planned),
+    }),
+  );
+  return [...silent, ...lost].sort((a, b) => a.atSeconds - b.atSeconds);
+}
+
+/** Returns the most serious period that is going on now. A run that has ended has none. */
+export function currentPeriod(summary: Summary): Period | undefined {
+  return hasEnded(summary) ? undefined : mostSeriousFirst(periodsOf(summary)).find(({ ongoing }) => ongoing);
+}
+
+/** Returns the few words with which a chart marks a period. */
+export function periodLabel({ kind, detail }: Period): string {
+  return kind === "errors" && detail !== undefined ? printable(detail) : LABELS[kind];
+}
+
+/** Says what happened, for how long and when, as in "the target did not answer for 15s, starting at 4s". */
+export function periodBrief(period: Period, summary: Summary): string {
+  const { kind, atSeconds, seconds, ongoing } = period;
+  const isNow = ongoing === true && !hasEnded(summary);
+  const what = whatOf(period, summary, isNow);
+  if (kind === "agent_lost") return `${what} at ${time(atSeconds)}`;
+  const end = ongoing && !isNow ? ", until the end" : "";
+  return `${what} for ${time(Math.max(1, seconds))}, starting at ${time(atSeconds)}${end}`;
+}
+
+/** Adds to `periodBrief` how much was affected. */
+export function periodText(period: Period, summary: Summary): string {
+  const details = [...sizeOf(period, summary), ...missedOf(period)];
+  return periodBrief(period, summary) + (details.length === 0 ? "" : ` (${details.join("; ")})`);
+}
+
+function whatOf(period: Period, summary: Summary, isNow: boolean): string {
+  const { kind, total, detail, count = 1 } = period;
+  const was = isNow ? "has been" : "was";
+  const were = count === 1 ? was : isNow ? "have been" : "were";
+  const endpoints = total ? "" : endpointsOf(period, summary);
+  switch (kind) {
+    case "no_answer":
+      return `the target ${isNow ? "has not answered" : "did not answer"}${endpoints && ` ${endpoints}`}`;
+    case "errors": {
+      const which = `${total ? "every" : "some"} ${nounOf(summary)}${total ? "" : "s"}`;
+      const to = endpoints && ` to ${endpoints}`;
+      return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${errorText(detail, summary)}`;
+    }
+    case "slow":
+      return `the target ${was} slow${endpoints && ` on ${endpoints}`}`;
+    case "agent_lost":
+      return `${agentsOf(period)} ${count === 1 ? "was" : "were"} lost`;
+    case "no_quorum":
+      if (total) return `the swarm of agents ${was} without a quorum`;
+      return `${agentsOf(period)} ${were} cut off from the swarm`;
+    case "overloaded":
+      return `the generator ${was} ${detail === "no_connection" ? "at a resource limit" : "short of CPU"}`;
+    case "vu_limit":
+      return `the test ${was} out of free VUs`;
+  }
+}
+
+function endpointsOf({ names = [] }: Period, summary: Summary): string {
+  return firstNames(
+    names.map((name) => endpointText(name, summary)),
+    MAX_NAMES,
+  );
+}
+
+function agentsOf({ names = [], count = Math.max(1, names.length) }: Period): string {
+  if (names.length !== count || count > MAX_NAMES) return counted(count, "agent");
+  return `${count === 1 ? "agent" : "agents"} ${names.map(briefName).join(", ")}`;
+}
+
+/** The status of a gRPC call stands for a code, whose name only the list of failures has. */
+function errorText(detail = "other", { failures = [], steps }: Summary): string {
+  const ofGrpc = failures.find(
+    ({ kind, status, name }) => kind === "status" && `status ${status}` === detail && steps[name]?.protocol === "grpc",
+  );
+  if (ofGrpc !== undefined) return `status ${briefName(ofGrpc.reason.split(":")[0]!)}`;
+  return ERROR_TEXTS.get(detail) ?? (detail.startsWith("status ") ? briefName(detail) : `${briefName(detail)} errors`);
+}
+
+function sizeOf(period: Period, summary: Summary): string[] {
+  const { kind, total, names = [], count = 0, share = 0, slowMs, usualMs } = period;
+  const requests = counted(count, nounOf(summary));
+  if (kind === "errors") return [total ? requests : `${requests}, ${Math.ceil(100 * share)}% of that time's`];
+  if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
+    return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
+  if (names.length === 0) return [];
+  if (kind === "no_answer" && total) return [`all requests of that time went to ${endpointsOf(period, summary)}`];
+  return kind === "overloaded" ? [`on ${agentsOf(period)}`] : [];
+}
+
+function missedOf({ missedIterations, missedVuSeconds }: Period): string[] {
+  const missed = [
+    ...(missedIterations ? [counted(missedIterations, "iteration")] : []),
+    ...(missedVuSeconds ? [`${trim(missedVuSeconds)} VU-seconds`] : []),
+  ];
+  return missed.length === 0 ? [] : [`${missed.join(" and ")} missed`];
+}
