@@ -135,7 +135,7 @@ export class SimulatedEngine {
 
   #report(snapshot: Snapshot & WithRanges): void {
     const { run, sequence, atMs, totals, done, ranges } = snapshot;
-    const { index, users, input } = this.#options;
+    const { index, users, input, threading } = this.#options;
     const share = this.#shares.get(run)!;
     const started = totals.scenarios.reduce((sum, one) => sum + one.started, 0);
     const all = this.#recorded.getOrInsert(run, []);
@@ -143,6 +143,7 @@ export class SimulatedEngine {
     if (!share.isIdle || all.at(-1)!.requests !== started) all.push(recordedBy(index, users, sequence, atMs, started));
     share.isIdle = ranges?.isIdle === true;
     if (done) this.#shares.delete(run);
+    if (threading?.runnerOf !== undefined) return input({ kind: "report", snapshot });
     const state = this.#threads?.states.get(run);
     const highest = state?.table?.pool.kind === "numbers" ? state.highest : null;
     input({ kind: "report", snapshot: withRecorded(snapshot, all.at(-1)!, highest) });

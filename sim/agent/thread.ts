@@ -8,7 +8,9 @@ import type { FromWorker, StartMessage, ToWorker } from "../../node/engine/threa
 import { type RunDeps, RunLoad } from "../../node/engine/threads/run.ts";
 import { SAMPLE_MS, saturationSampler } from "../../node/engine/threads/saturation.ts";
 import { Scheduler } from "../../node/engine/threads/scheduler.ts";
+import { PAUSE_SAMPLE_MS } from "../../node/metrics/series/series.ts";
 import { SharedClock } from "../../node/timing/clock.ts";
+import type { watchPauses } from "../../node/timing/stalls.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { EventQueue } from "../base/queue.ts";
 import type { LocalClock } from "./clock.ts";
@@ -19,6 +21,7 @@ export interface ThreadOptions {
   readonly clock: LocalClock;
   /** The memory of the agent's `SharedClock`. */
   readonly memory: SharedArrayBuffer;
+  readonly watchesTarget?: boolean;
   notify(message: FromWorker): void;
   runnerOf(thread: Thread, start: StartMessage, context: SessionContext): Runner;
 }
@@ -45,7 +48,9 @@ export class Thread {
       beforeWork: () => {},
       afterWork: (beganMs: number) => clock.monotonicMs() - beganMs,
     };
-    const finish = ({ run }: RunLoad): void => {
+    const finish = (load: RunLoad): void => {
+      const { run } = load;
+      if (options.watchesTarget) load.close();
       this.#scheduler.runs.delete(run);
       notify({ kind: "finished", run });
     };
@@ -88,6 +93,18 @@ export class Thread {
     if (this.#inbox.push(message) === 1) this.later(this.#scheduler.turn, 0);
   }
 
+  readonly #watchPauses: typeof watchPauses = (onSample) => {
+    let isStopped = false;
+    const sampleAfter = (sinceMs: number): void =>
+      this.later(() => {
+        if (isStopped) return;
+        onSample(this.nowMs - sinceMs, Math.max(0, this.pausedUntilMs - sinceMs - PAUSE_SAMPLE_MS));
+        sampleAfter(this.nowMs);
+      }, PAUSE_SAMPLE_MS);
+    sampleAfter(this.nowMs);
+    return () => void (isStopped = true);
+  };
+
   #watchSaturation(sample: () => void): void {
     this.later(() => {
       sample();
@@ -99,7 +116,9 @@ export class Thread {
     const message = this.#inbox.shift();
     if (message?.kind === "start") {
       const runners = () => (context: SessionContext) => this.#options.runnerOf(this, message, context);
-      this.#scheduler.runs.set(message.run, new RunLoad(message, { ...this.#deps, runners }));
+      const load = new RunLoad(message, { ...this.#deps, runners });
+      this.#scheduler.runs.set(message.run, load);
+      if (this.#options.watchesTarget) load.recordPauses(this.#watchPauses);
     } else if (message !== undefined) this.#scheduler.deliver(message);
     return message !== undefined;
   }

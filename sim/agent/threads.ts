@@ -39,6 +39,8 @@ export interface Threading {
   readonly iterationMs: readonly number[] | ((atMs: number) => number);
   /** Each iteration begins by computing for this long, during which its thread does nothing else. */
   readonly cpuMs?: number;
+  /** Replaces the simulated iterations. The threads then watch the target, and report only what they have recorded. */
+  runnerOf?(thread: Thread, context: SessionContext, agent: number): Runner;
 }
 
 export interface ThreadsOptions {
@@ -89,12 +91,13 @@ export class Threads {
   }
 
   #poolOf({ workers, settings, onMessage }: ThreadPoolOptions): LoadThreads {
-    const { queue, clock, later } = this.#options;
+    const { queue, clock, later, threading } = this.#options;
     for (let index = 0; index < workers; index++) {
       const thread: Thread = new Thread({
         queue,
         clock,
         memory: settings.clock,
+        watchesTarget: threading?.runnerOf !== undefined,
         notify: (message) => later(() => onMessage(index, message), thread.nowMs - queue.nowMs),
         runnerOf: (...parts) => this.#runnerOf(...parts),
       });
@@ -116,7 +119,8 @@ export class Threads {
   }
 
   #runnerOf(thread: Thread, start: StartMessage, context: SessionContext): Runner {
-    const { target, threading } = this.#options;
+    const { target, threading, index } = this.#options;
+    if (threading?.runnerOf !== undefined) return threading.runnerOf(thread, context, index);
     const { run, plan, ranges } = start;
     const { scenario } = context;
     const [pool] = poolsOf(plan);

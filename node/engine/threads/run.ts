@@ -271,13 +271,13 @@ export class RunLoad {
     if (load instanceof ArrivalRateLoad) load.takePassed(arrivals, isFromThread ? "thread" : "agent");
   }
 
-  /** Records the thread's pauses from the start of the run until `close`. */
-  recordPauses(): void {
+  /** Records the thread's pauses from the start of the run until `close`. The simulator has a `watch` of its own. */
+  recordPauses(watch = watchPauses): void {
     const delays = OwnDelays.of(this.#arena.series);
     const { clock } = this.#deps;
     const silences = Silences.of(this.#arena.series);
     silences.look(clock.monotonicMs(), clock.nowMs() - this.startAtMs);
-    this.#stopWatchingPauses = watchPauses((elapsedMs, pausedMs) => {
+    this.#stopWatchingPauses = watch((elapsedMs, pausedMs) => {
       const runMs = clock.nowMs() - this.startAtMs;
       delays.onPeriod(elapsedMs, pausedMs, runMs);
       silences.look(clock.monotonicMs(), runMs);
