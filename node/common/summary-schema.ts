@@ -264,7 +264,7 @@ export const PERIOD = v.object({
   names: optional(v.array(v.string())),
   /** The requests that failed or were slow. For the side `generator`, the agents that were affected. */
   count: optional(amount),
-  /** For `errors`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, the main drop reason. */
+  /** For `errors`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
   detail: optional(v.string()),
   /** The fraction of that time's requests or load that was affected. */
   share: optional(amount),
@@ -280,6 +280,8 @@ export const PERIOD = v.object({
   /** The load that was not sent because of this period. */
   missedIterations: optional(amount),
   missedVuSeconds: optional(amount),
+  /** The part of `missedIterations` that found no free VU. */
+  withoutVu: optional(amount),
 });
 
 /** A period in which the target, or some of its endpoints, served no request. */

@@ -30,11 +30,13 @@ import {
   MAX_ROUND_TRIP_MS,
   NEVER,
   STALL_MS,
+  startOf,
   windowOf,
 } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
+import { OwnProblems } from "./phases/own-problems.ts";
 import { Phases } from "./phases/phases.ts";
 import type { Action, LineageId, LogLine, MemberId, RunId, RunRecord } from "./records.ts";
 import { Restarts } from "./restart/restarts.ts";
@@ -56,6 +58,7 @@ export class SwarmMachine {
   readonly #out = new Outbox();
   readonly #time = new TimeSync();
   readonly #lateness = new Lateness();
+  readonly #problems = new OwnProblems();
   readonly #membership: Membership;
   readonly #gossip: Gossip;
   readonly #olderPeers: OlderPeers;
@@ -151,7 +154,7 @@ export class SwarmMachine {
     const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - pausedMs;
-    if (localMs - dueMs > STALL_MS) this.#results.noteStall(this.#nowMs - (localMs - dueMs), this.#nowMs);
+    if (localMs - dueMs > STALL_MS) this.#noteStall(this.#nowMs - (localMs - dueMs));
     if (this.#membership.agreement.view.size > 1 || this.#out.links.size > 0)
       this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
@@ -329,7 +332,7 @@ export class SwarmMachine {
     if (ofEngine.hasDied) this.#assignments.decisions.engineDied(run);
     const wasShort = this.#lateness.wasShortSince(this.#time.localMs(run.control.startAtMs ?? NEVER));
     const totals = wasShort ? { ...snapshot.totals, shortOfCpu: [this.self] } : snapshot.totals;
-    this.#phases.report(run, { ...snapshot, totals }, this.#nowMs);
+    this.#phases.report(run, { ...snapshot, totals }, this.#problems.all, this.#nowMs);
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
@@ -448,12 +451,27 @@ export class SwarmMachine {
     this.#scheduleWake(localMs);
   }
 
+  #noteStall(fromMs: number): void {
+    this.#results.noteStall(fromMs, this.#nowMs);
+    this.#problems.notePause(fromMs, this.#nowMs);
+  }
+
+  #noteLease(localMs: number): void {
+    const { agreement, hasRequestedJoin } = this.#membership;
+    const needsLease = this.runs.hasStarted(this.#nowMs) && this.#leaving.atMs() === NEVER;
+    if (!needsLease) return this.#problems.noteIdle();
+    if (hasRequestedJoin && agreement.hasLease(this.#nowMs)) return this.#problems.noteLease();
+    const isShortOfCpu = this.#lateness.factorAt(localMs) > 1;
+    this.#problems.noteNoLease(startOf(agreement.majorityWindow + 1), isShortOfCpu, this.#nowMs);
+  }
+
   #beginWindow(localMs: number): void {
     const window = windowOf(this.#nowMs);
     if (window <= this.#window) return;
     this.#window = window;
     if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), MAX_ROUND_TRIP_MS);
     this.#emitResplit();
+    this.#noteLease(localMs);
     this.#weightController.beginWindow(this.#nowMs);
     if (this.#time.isFarOff(localMs)) this.#membership.hasRequestedJoin = false;
     // The clock may jump while the agent generates no load, because nothing depends on its time then.

@@ -20,7 +20,7 @@ export interface ThreadLoad {
 }
 
 /** Above this utilisation VUs wait for each other. Locust warns at 0.9, and k6 recommends 20 % idle time. */
-const STRAINED_UTILIZATION = 0.8;
+export const STRAINED_UTILIZATION = 0.8;
 /** Above this utilisation the thread decides how much its VUs send. */
 export const BOTTLENECK_UTILIZATION = 0.95;
 /** The load is late if its p99 start delay exceeds this. A start that is later counts in `madeUp`. */

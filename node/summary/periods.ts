@@ -24,6 +24,11 @@ const ERROR_TEXTS: ReadonlyMap<string, string> = new Map([
   ["other", "errors"],
 ]);
 
+const OVERLOAD_TEXTS: ReadonlyMap<string | undefined, string> = new Map([
+  ["no_connection", "at a resource limit"],
+  ["paused", "paused"],
+]);
+
 const LABELS: Readonly<Record<Period["kind"], string>> = {
   no_answer: "no answer",
   errors: "errors",
@@ -114,7 +119,7 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
       if (total) return `the swarm of agents ${was} without a quorum`;
       return `${agentsOf(period)} ${were} cut off from the swarm`;
     case "overloaded":
-      return `the generator ${was} ${detail === "no_connection" ? "at a resource limit" : "short of CPU"}`;
+      return `the generator ${was} ${OVERLOAD_TEXTS.get(detail) ?? "overloaded"}`;
     case "vu_limit":
       return `the test ${was} out of free VUs`;
   }

@@ -43,6 +43,8 @@ export interface KernelTimestamps {
   check(peek: Peek): void;
   /** Returns a time by which the socket had sent its latest data, or Infinity if the kernel does not tell. */
   sentByMs(fd: number): number;
+  /** Returns the bytes that the peer has acknowledged, which wrap at 2^32, or 0 if the kernel does not tell. */
+  ackedBytes(fd: number): number;
   /** Returns true if a FIN or a reset has arrived, whether or not Node has seen it. */
   hasClosed(fd: number): boolean;
   /** Says if `hasClosed` is true for any watched socket, or else if `peekAll` would report any. It consumes nothing. */
@@ -66,7 +68,7 @@ const [MSG_IOV, MSG_IOVLEN, MSG_CONTROL, MSG_CONTROLLEN] = [MSGHDR + 4, MSGHDR +
 const [CMSG_BYTES, CMSG_TIMESPEC] = [32, CMSG + 4];
 const [INFO_BYTES, TEXT_BYTES] = [228, 64n];
 const [LAST_DATA_SENT, LAST_DATA_RECV] = [INFO + 11, INFO + 13];
-const [BYTES_RECEIVED, DATA_SEGS_IN, RCV_OOOPACK] = [INFO + 32, INFO + 38, INFO + 56];
+const [BYTES_ACKED, BYTES_RECEIVED, DATA_SEGS_IN, RCV_OOOPACK] = [INFO + 30, INFO + 32, INFO + 38, INFO + 56];
 /** An `epoll_event` is packed on x64 only. */
 const [EVENT_SIZE, EVENT_FD] = process.arch === "x64" ? [3, 1] : [4, 2];
 const MAX_EVENTS = 1024;
@@ -201,6 +203,10 @@ class Timestamps implements KernelTimestamps {
     // This clock gives the start of the current tick, which is what TCP_INFO counts from.
     this.#libc.clock_gettime(CLOCK_MONOTONIC_COARSE, this.#at.timespec);
     return this.#msAt(TIMESPEC) - this.#memory[LAST_DATA_SENT]! + this.#tickMs;
+  }
+
+  ackedBytes(fd: number): number {
+    return this.#readInfo(fd) ? this.#memory[BYTES_ACKED]! >>> 0 : 0;
   }
 
   hasClosed(fd: number): boolean {

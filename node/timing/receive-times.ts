@@ -49,6 +49,7 @@ interface Handle {
   readonly fd: number;
   readonly bytesRead: number;
   readonly bytesWritten: number;
+  readonly writeQueueSize: number;
   readonly _parent?: Handle;
 }
 
@@ -242,6 +243,13 @@ export function noteLaterBytes(): void {
 export function sentByMs(): number {
   const fd = isReading ? lastRead.unread?.handle.fd : undefined;
   return fd === undefined ? Number.POSITIVE_INFINITY : kernel!.sentByMs(fd);
+}
+
+/** Returns the bytes that a socket's peer has acknowledged. Without the kernel's help, they are those that Node is rid of. */
+export function takenBytesOf(socket: Socket): number {
+  const handle = connectionOf(socket);
+  if (handle === null || socket.connecting) return 0;
+  return kernel?.ackedBytes(handle.fd) || handle.bytesWritten - handle.writeQueueSize;
 }
 
 function beforeReads(): void {

@@ -41,6 +41,7 @@ import {
   markedFailedOf,
   throwingFlowsOf,
 } from "./failures.ts";
+import type { TimelineInput } from "./found-period.ts";
 import { generatorOf } from "./generator.ts";
 import { withEffectiveStop, withStopAfterEnd } from "./late-stop.ts";
 import { type Live, type LiveInput, liveOf } from "./live.ts";
@@ -60,7 +61,6 @@ import {
 } from "./metrics.ts";
 import { missesOf } from "./misses.ts";
 import { mayBeMoving } from "./moving-work.ts";
-import { outagesOf } from "./outages.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
@@ -69,6 +69,7 @@ import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
 import { evaluateThreshold, unjudgedOf } from "./thresholds.ts";
+import { timelineOf } from "./timeline.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
@@ -130,6 +131,9 @@ export function summarise(
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
   const timeSeries = seriesOf(run, members, during(merged, clock), clock, complete, vuLedger, rest.seriesAfter);
+  const zones = zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null);
+  const generator = generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs);
+  const facts = { plan, merged, agents, iterations, vuLedger, unreported: gaps.unreported ?? [] };
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
@@ -154,16 +158,17 @@ export function summarise(
     ...measurementsOf(plan, merged, seconds, clock.elapsedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan, clock),
-    ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
+    ...zones,
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
-    ...outcomesOf(merged, plan, agents, clock),
+    ...outcomesOf(merged, plan),
+    ...timelineOf({ ...facts, ...clock, ...membersOf(members, clock, zones) }, generator.addedDelay?.max ?? 0),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
     ...toolFieldsOf?.(merged, plan),
     thresholds,
-    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
+    generator,
     ...timeSeries,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
   };
@@ -225,17 +230,27 @@ function wholeRunOf(plan: Plan, measured: Merged, seconds: number): Pick<Summary
 
 function outcomesOf(
   merged: Merged,
-  { thresholds, warmUpMs = 0 }: Plan,
-  agents: Summary["agents"],
-  clock: Clock,
-): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows" | "unjudged" | "outages"> {
+  { thresholds }: Plan,
+): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows" | "unjudged"> {
   return {
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
     failures: failuresOf(merged),
     ...throwingFlowsOf(merged),
     ...unjudgedOf(thresholds, merged.readings),
-    ...outagesOf({ merged, agents, ...clock, warmUpMs }),
+  };
+}
+
+function membersOf(
+  members: Members,
+  clock: Clock,
+  { zones = {} }: Pick<Summary, "zones">,
+): Pick<TimelineInput, "membersAt" | "nameOf" | "hasEmptyZone"> {
+  return {
+    // An agent that was removed and has joined again is known only from its return on, so later members count too.
+    membersAt: (atMs) => takingPart(members, clock).filter(({ untilMs }) => untilMs > clock.startAtMs + atMs).length,
+    nameOf: (id) => members.nameOf(id),
+    hasEmptyZone: Object.values(zones).some(({ withoutAgents }) => withoutAgents),
   };
 }
 

@@ -1,5 +1,6 @@
 // Composes this agent's reports on one run from the snapshots of its load engine and from what the engine does not
-// count: the series of setup and teardown, the busy VUs, observations of the target, and why the agent is not ready.
+// count: the series of setup and teardown, the busy VUs, observations of the target, the agent's own problems, and why
+// it is not ready.
 
 import { highestObserved, mergeRefusals, NO_TOTALS, type Observed } from "../../metrics/merge.ts";
 import {
@@ -11,7 +12,9 @@ import {
   type Refusal,
   type Snapshot,
 } from "../../metrics/results.ts";
+import { BOTTLENECK_UTILIZATION, STRAINED_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import { mergeSeries, positionOf, union } from "../../metrics/series/merge.ts";
+import { keyOfWhere, PER_SECOND, seriesOfSlots, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
 import {
   INTERNAL_PREFIX,
   REFUSED_HOSTS,
@@ -25,8 +28,10 @@ import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { LEDGER_SERIES } from "../../plan/syntax/ledger.ts";
 import type { Observation } from "../events.ts";
-import { MAX_REASON_LENGTH } from "../limits.ts";
+import { MAX_REASON_LENGTH, NEVER } from "../limits.ts";
 import type { MemberId, Phase, RunRecord } from "../records.ts";
+import { endAtMs } from "../runs/run-record.ts";
+import type { Problem } from "./own-problems.ts";
 
 export class OwnReport {
   readonly #self: MemberId;
@@ -43,6 +48,10 @@ export class OwnReport {
   readonly #points = new Map<number, Point>();
   readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
   readonly #changed = new Set<number>();
+  /** The latest slot of time that has been counted for each kind of problem. */
+  readonly #countedSlots = new Map<string, number>();
+  /** The utilisation of the busiest load thread in the previous report. */
+  #percent = 0;
 
   constructor(self: MemberId) {
     this.#self = self;
@@ -67,6 +76,31 @@ export class OwnReport {
     const index = intervalAt(run, snapshot.atMs);
     const added = this.#added.get(index);
     if (busy > (added?.vus ?? 0)) this.#add(index, { ...added, ...nonZero({ vus: busy }) });
+  }
+
+  /** Counts the seconds of these problems, and the latest second if the engine was too busy in it. */
+  noteProblems(run: RunRecord, problems: readonly Problem[]): void {
+    const { atMs, totals } = this.#latest!;
+    const [{ percent = 0, verdict = 0 } = {}] = totals.loads ?? [];
+    const metric = percent > 100 * BOTTLENECK_UTILIZATION ? PER_SECOND.busy : PER_SECOND.behind;
+    const isBusy = verdict > 0 && percent > 100 * STRAINED_UTILIZATION;
+    for (const problem of problems) this.#count(run, problem);
+    // An engine that has become busy was so for a part of the second before, as much as its load then shows.
+    if (isBusy) this.#count(run, { metric, fromMs: atMs - 1000 - 10 * this.#percent, untilMs: atMs });
+    this.#percent = percent;
+  }
+
+  /** A second counts if the problem covers its middle. */
+  #count(run: RunRecord, { metric, fromMs, untilMs }: Problem): void {
+    const startAtMs = run.control.startAtMs ?? NEVER;
+    const lastMs = Math.min(untilMs, endAtMs(run)) - startAtMs - 500;
+    const first = Math.max(slotAt(fromMs - startAtMs + 499), (this.#countedSlots.get(metric) ?? -1) + 1);
+    if (!(lastMs >= 0) || first > slotAt(lastMs)) return;
+    const last = slotAt(lastMs);
+    const times = { type: "gauge", value: lastMs, atMs: 0, min: startMsOf(first), max: lastMs } as const;
+    this.#countedSlots.set(metric, last);
+    this.addSeries(seriesOfSlots(metric, first, last));
+    if (metric !== PER_SECOND.behind) this.addSeries([{ ...keyOfWhere(metric, "", this.#self), value: times }]);
   }
 
   addSeries(series: readonly Series[]): void {

@@ -23,6 +23,7 @@ import type { Summary } from "../summary-type.ts";
 import { EMPTY_BITSET } from "../view/bitset.ts";
 import { aborted, Director, type Poll } from "./director.ts";
 import { Logs } from "./logs.ts";
+import type { Problem } from "./own-problems.ts";
 import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
 import { questionOf, Sequence } from "./sequence.ts";
@@ -120,7 +121,7 @@ export class Phases {
   }
 
   /** Stores a snapshot of this agent's engine as its newest report. */
-  report(run: RunRecord, snapshot: Snapshot, nowMs: number): void {
+  report(run: RunRecord, snapshot: Snapshot, problems: readonly Problem[], nowMs: number): void {
     const subscribes = requestsOf(run.spec.plan).some(({ step }) => step.method === "SUBSCRIBE");
     const { report, logs, director, zoneReport } = this.#track(run.spec.id);
     zoneReport.noteEmptyZones(run, nowMs);
@@ -130,6 +131,7 @@ export class Phases {
     }
     if (subscribes) report.noteClockError(this.#deps.clockErrorMs(), nowMs);
     report.take(run, snapshot);
+    report.noteProblems(run, problems);
     this.#report(run);
   }
 

@@ -2,6 +2,7 @@
 // process which users to run, and records the results of those users.
 
 import { DROP_REASONS, type DropReason, intervalMs, type Snapshot } from "../../metrics/results.ts";
+import { PER_SECOND } from "../../metrics/series/per-second.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
@@ -15,7 +16,8 @@ import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
-import { Silences } from "../recording/silences.ts";
+import { SecondCounter } from "../recording/second-counter.ts";
+import { TargetWatch } from "../recording/target-watch.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
@@ -164,10 +166,10 @@ export class ChildLoad {
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
     this.#batchBeganMs = atMs - batch.elapsedMs;
-    const silences = Silences.of(part.arena.series);
-    silences.look(atMs, atMs - this.startAtMs);
+    const target = TargetWatch.of(part.arena.series);
+    target.look(atMs, atMs - this.startAtMs);
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
-    if (batch.isLast) silences.close();
+    if (batch.isLast) target.close();
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);
     part.cpuSeconds = batch.cpuSeconds;
@@ -195,6 +197,7 @@ export class ChildLoad {
       DROP_REASONS.indexOf(reason),
       count,
     );
+    SecondCounter.of(this.#parts[0]!.arena.series, PER_SECOND.dropped, reason).add(sinceStartMs, count);
   }
 
   /** Takes a process's report of the users that it still runs outside its stripe. */

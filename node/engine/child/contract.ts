@@ -51,7 +51,10 @@ export interface ChildBatch {
   readonly isLast: boolean;
   /** For each scenario of the plan, the number of users that should run but cannot. Their time counts as lost. */
   readonly blockedUsers?: readonly number[];
-  /** The names of some requests that are in flight, each with how long it has waited. */
+  /**
+   * The names of some requests that are in flight, each with the time since its last sign of the target. That is 0 for
+   * one whose bytes are moving.
+   */
   readonly waiting?: readonly (readonly [name: string, waitedMs: number])[];
   /** For each request that has waited for the process itself, the most that this can have added to its duration. */
   readonly addedMs?: readonly number[];

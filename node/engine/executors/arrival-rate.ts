@@ -12,6 +12,7 @@
 import assert from "node:assert/strict";
 import * as limits from "../../budget/limits.ts";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
+import { PER_SECOND } from "../../metrics/series/per-second.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { gapSince, type Lease, MAX_KEPT_GAP_MS, UNBOUNDED } from "../../plan/schedule/lease.ts";
@@ -23,6 +24,7 @@ import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { SecondCounter } from "../recording/second-counter.ts";
 import type { Iteration } from "../session/runner.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
 import { Overflow, type OverflowOptions } from "./overflow.ts";
@@ -32,6 +34,9 @@ import { VuRoundRobin } from "./vu-round-robin.ts";
 import { WaitingArrivals } from "./waiting-arrivals.ts";
 
 const { DROP_BATCH_MS, MAX_DROPS_PER_TURN, MAX_MOVE_MS, ON_TIME_MS, OVERDUE_MS, TIMER_ERROR_MS } = limits;
+
+/** A start that is this late dates the beginning of an overload. With a lower value, ordinary stalls would. */
+const BEHIND_MS = 200;
 
 export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions {
   readonly factors: readonly Factor[];
@@ -329,6 +334,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#open--;
     this.#demand?.onStart(vu, nowMs - span.startMs, lateMs, isOverdue);
     if (lateMs > ON_TIME_MS) arena.madeUp(scenario, lateMs);
+    if (lateMs > BEHIND_MS) this.#countInSecond(PER_SECOND.behind, "", atMs);
     const intendedMs = lateMs > ON_TIME_MS ? null : clock.monotonicOf(atMs);
     inFlight.start(this.#droppedNumbers.exchange(k), vu, intendedMs, this.#ended, startMs);
     this.#showFree();
@@ -389,6 +395,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const count = this.#schedule.advanceUntil(untilMs);
     this.#noteResumeTime();
     arena.dropped(scenario, intervalAt(fromMs), DROP_REASONS.indexOf("late"), count);
+    this.#countInSecond(PER_SECOND.dropped, "late", fromMs, count);
   }
 
   #dropAtStop(): void {
@@ -409,6 +416,12 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (lacksVu && executor.preAllocatedVUs !== undefined) this.#droppedNumbers.add(k);
     this.#open--;
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
+    this.#countInSecond(PER_SECOND.dropped, reason, atMs);
+  }
+
+  #countInSecond(metric: string, key: string, atMs: number, times = 1): void {
+    const { arena, runStartMs } = this.#options;
+    SecondCounter.of(arena.series, metric, key).add(atMs - runStartMs, times);
   }
 
   #ownVus(): number {

@@ -36,6 +36,8 @@ export function hasRoom({ inFlight, budget }: WorkerLoad): boolean {
 export interface ScenarioOptions {
   /** The index of the scenario in the plan. */
   readonly scenario: number;
+  /** The start of the run in swarm time. */
+  readonly runStartMs: number;
   readonly span: Span;
   readonly arena: Arena;
   readonly inFlight: InFlight;

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../../budget/limits.ts";
 import { DROP_REASONS } from "../../metrics/results.ts";
+import { PER_SECOND } from "../../metrics/series/per-second.ts";
 import { QUEUED } from "../../metrics/series/series.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
@@ -11,6 +12,7 @@ import { CIRCLE, EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
+import { SecondCounter } from "../recording/second-counter.ts";
 import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import {
@@ -223,7 +225,7 @@ export class VusLoad implements ScenarioLoad {
    * of the thread's other scenarios set the pace.
    */
   #countMissed(waiting: number, nowMs: number): void {
-    const { arena, scenario, intervalAt, inFlight, worker } = this.#options;
+    const { arena, scenario, intervalAt, inFlight, worker, runStartMs } = this.#options;
     const before = Math.min(waiting, this.#waiting);
     const turns =
       inFlight.size > 0
@@ -235,7 +237,9 @@ export class VusLoad implements ScenarioLoad {
     this.#starts = 0;
     const missed = Math.floor(this.#missed);
     this.#missed -= missed;
-    if (missed > 0) arena.dropped(scenario, intervalAt(nowMs), DROP_REASONS.indexOf("no_connection"), missed);
+    if (missed === 0) return;
+    arena.dropped(scenario, intervalAt(nowMs), DROP_REASONS.indexOf("no_connection"), missed);
+    SecondCounter.of(arena.series, PER_SECOND.dropped, "no_connection").add(nowMs - runStartMs, missed);
   }
 
   /** Brings this thread's VUs in line with the current VU count and its share of the load, by starting or stopping VUs. */

@@ -164,13 +164,14 @@ export class Recorder {
   }
 
   /** Adds a value to a trend. */
-  observe(given: number, value: number): void {
+  observe(given: number, value: number, times = 1): void {
     if (!Number.isFinite(value)) return;
     const slot = this.#placed(given, value);
     const bucket = trendBucketOf(value);
     const page = this.#trendPage(slot, bucket >> PAGE_BITS);
     include(this.#numbers, slot + VALUE, value);
-    this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]!++;
+    if (times > 1) this.#numbers[slot + VALUE + SUM]! += (times - 1) * value;
+    this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]! += times;
     this.#words[2 * slot + VERSION]!++;
   }
 

@@ -139,8 +139,8 @@ class SamplingRecorder extends Recorder {
     this.#sample(slot, passed ? 1 : 0);
   }
 
-  override observe(slot: number, value: number): void {
-    super.observe(slot, value);
+  override observe(slot: number, value: number, times = 1): void {
+    super.observe(slot, value, times);
     this.#sample(slot, value);
   }
 

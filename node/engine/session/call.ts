@@ -9,13 +9,14 @@ import { monotonicMs } from "../../timing/clock.ts";
 import { lastRead } from "../../timing/receive-times.ts";
 import { mayHaveWaitedMs } from "../../timing/stalls.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
-import { type OpenCall, Silences } from "../recording/silences.ts";
+import { TargetWatch } from "../recording/target-watch.ts";
 import { type Answers, answersOf, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
 import type { Waiter } from "./gate.ts";
 import { withCredentials } from "./observer.ts";
 import type { Operation } from "./operation.ts";
+import { Wait } from "./wait.ts";
 
 /** The callbacks that tell the sender of a request how it ended. None is called if the sender interrupted it. */
 export interface Caller {
@@ -39,17 +40,13 @@ export interface CallOwner {
   onRefused(caller: Caller, origin: string, refusal: Exchange): void;
 }
 
-export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
+export class SessionCall implements Sink, Waiter, EvaluationSink {
   readonly scenarioKey: string;
   readonly #owner: CallOwner;
   readonly #context: SessionContext;
   readonly #answers: Answers;
   readonly #delays: OwnDelays;
-  readonly #openCalls: Set<OpenCall>;
-  /** The ticket of a request that its endpoint counts as waiting. It is null for a call that may stay open on purpose. */
-  #ticket: number | null = null;
-  /** Since when such a call has been owed an answer. It is null once the target has given that. */
-  #owedSinceMs: number | null = null;
+  readonly #wait: Wait;
   #operation: Operation | null = null;
   #request: PreparedRequest | null = null;
   #caller: Caller | null = null;
@@ -70,7 +67,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     this.#context = owner.context;
     this.#answers = answersOf(owner.context);
     this.#delays = OwnDelays.of(owner.context.arena.series);
-    this.#openCalls = Silences.of(owner.context.arena.series).openCalls;
+    this.#wait = new Wait(TargetWatch.of(owner.context.arena.series).openCalls);
   }
 
   get isIdle(): boolean {
@@ -115,26 +112,12 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     this.#isSent = true;
     // The clock is read here, so that the time for preparing the request is no part of its duration.
     this.#sentMs = monotonicMs();
-    this.#owedSinceMs = this.#sentMs;
+    this.#wait.begin(operation.watched, this.#sentMs);
     const call = (this.#caller!.driver ?? operation.driver).send(request, this, this.#sentMs);
     // Do not store `call` if the request settled synchronously: this object is then idle or has the next request.
     if (!this.#isSent || this.#call !== null) return;
     this.#call = call;
-    if (call.waitingSinceMs !== undefined || isStream(operation.protocol, request, call)) this.#openCalls.add(this);
-    else this.#ticket = operation.watched.hold(this.#sentMs);
-  }
-
-  /** Tells the endpoint whether a call that may stay open on purpose waits for an answer, or has got it. */
-  look(nowMs: number): void {
-    const { watched } = this.#operation!;
-    const { waitingSinceMs, hasHeaders = true } = this.#call!;
-    const sinceMs = waitingSinceMs === undefined && !hasHeaders ? this.#sentMs : (waitingSinceMs ?? null);
-    const owedMs = this.#owedSinceMs;
-    // A stream that waits for a later message than at the previous look has had its reply in between.
-    const hasMovedOn = sinceMs === null || (owedMs !== this.#sentMs && sinceMs !== owedMs);
-    if (owedMs !== null && hasMovedOn) watched.ended(owedMs, nowMs, null);
-    if (sinceMs !== null) watched.waits(sinceMs, nowMs);
-    this.#owedSinceMs = sinceMs;
+    this.#wait.open(call, isStream(operation.protocol, request, call));
   }
 
   /** Sends the request that was held back, now that the agent may send load again. */
@@ -189,11 +172,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     const tracer = operation.isTraced ? this.#context.tracer : undefined;
     const durationMs = operation.durationOf(exchange);
     this.#delays.onExchange(exchange, durationMs);
-    // The end of an open call says nothing about the target, if that had given all that it owed.
-    if (this.#owedSinceMs !== null) operation.watched.ended(this.#owedSinceMs, exchange.endMs, exchange.error);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     if (tracer !== undefined) exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
     const isFailed = operation.record(request, exchange, this.#intendedMs);
+    this.#wait.end(exchange, isFailed);
     if (exchange.traceId !== undefined) tracer?.record(operation, exchange, isFailed);
     if (exchange.peer) instances?.record(request, exchange, isFailed, durationMs, intervalOf(exchange.endMs));
     return isFailed;
@@ -328,9 +310,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
   }
 
   #takeBack(): void {
-    if (this.#ticket !== null) this.#operation!.watched.release(this.#ticket);
-    else this.#openCalls.delete(this);
-    this.#ticket = null;
+    this.#wait.close();
     this.#isSent = false;
     this.#call = null;
     this.#context.protocols.counts.settle();

@@ -6,14 +6,18 @@ import { classify } from "../../metrics/errors/outcome.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CALL_PROTOCOL, CALLS_WITH_REQUESTS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { Silences, type WatchedEndpoint } from "../recording/silences.ts";
+import { TargetWatch, type WatchedEndpoint } from "../recording/target-watch.ts";
 import type { SessionContext } from "./context.ts";
 import { NO_EVALUATION } from "./evaluation.ts";
 import { StepFailures } from "./failures.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
+import { Wait } from "./wait.ts";
 
 /** The innermost call on whose behalf code is running. It may have ended. */
 export const currentCall = new AsyncLocalStorage<MeasuredCall>();
+
+/** A measured call tells nothing of the target before its end. */
+const NO_SIGNS = {};
 
 /** All measured calls that have the same tags. */
 export class CallSeries {
@@ -31,7 +35,7 @@ export class CallSeries {
     this.context = context;
     this.name = name;
     this.failures = new StepFailures(context.arena.series, scenario, name, NO_EVALUATION, isReserved);
-    this.watched = Silences.of(context.arena.series).endpoint(name);
+    this.watched = TargetWatch.of(context.arena.series).endpoint(name);
     this.#tags = tags.filter((tag) => !/^(?:protocol|status|expected_response)$/.test(tag.name));
   }
 
@@ -63,8 +67,8 @@ export class MeasuredCall {
   #hasRequests = false;
   readonly #sockets: ByteCounter[] = [];
   #startMs = monotonicMs();
-  /** Null while the call waits for the lease, and so is not waiting for the target. */
-  #ticket: number | null = null;
+  /** Null while the call waits for the lease, and if it has requests, which are watched in its place. */
+  #wait: Wait | null = null;
 
   /** The call is in `open` until it ends. `intendedMs` is NaN if it had no scheduled time. */
   constructor(series: CallSeries, intendedMs: number, open: Set<MeasuredCall>) {
@@ -73,13 +77,20 @@ export class MeasuredCall {
     this.#open = open.add(this);
     // Like a request, a call is not timed while it waits for the lease.
     const { gate } = series.context;
-    if (gate.isOpen(this.#startMs)) this.#ticket = series.watched.hold(this.#startMs);
+    if (gate.isOpen(this.#startMs)) this.#beginWait();
     else gate.wait({ resume: () => this.#resume() });
   }
 
   #resume(): void {
     this.#startMs = monotonicMs();
-    if (this.#open.has(this) && !this.#hasRequests) this.#ticket = this.#series.watched.hold(this.#startMs);
+    if (this.#open.has(this) && !this.#hasRequests) this.#beginWait();
+  }
+
+  #beginWait(): void {
+    const { context, watched } = this.#series;
+    const wait = (this.#wait = new Wait(TargetWatch.of(context.arena.series).openCalls));
+    wait.begin(watched, this.#startMs);
+    wait.open(NO_SIGNS, false);
   }
 
   run<T>(fn: () => T): T {
@@ -90,8 +101,8 @@ export class MeasuredCall {
   addRequest(): number {
     if (this.#hasRequests || !this.#open.has(this)) return Number.NaN;
     this.#hasRequests = true;
-    if (this.#ticket !== null) this.#series.watched.release(this.#ticket);
-    this.#ticket = null;
+    this.#wait?.close();
+    this.#wait = null;
     const outerMs = this.#outer?.addRequest() ?? Number.NaN;
     return Number.isNaN(outerMs) ? this.#intendedMs : outerMs;
   }
@@ -125,7 +136,7 @@ export class MeasuredCall {
   #end(): boolean {
     if (!this.#open.delete(this)) return false;
     this.#outer = undefined;
-    if (this.#ticket !== null) this.#series.watched.release(this.#ticket);
+    this.#wait?.close();
     this.#series.context.arena.series.warmUp?.requestBegan(this.#startMs);
     return true;
   }
@@ -154,7 +165,7 @@ export class MeasuredCall {
     arena.series.request(slot, ...this.#takeBytes());
     arena.series.sampleCall(slot, isTimed ? endMs - startMs : null, isFailed);
     if (!this.#hasRequests) arena.requestEnded(intervalOf(endMs), isFailed);
-    if (this.#ticket !== null) this.#series.watched.ended(startMs, endMs, kind);
+    this.#wait?.end({ status: 0, error: kind, endMs }, isFailed);
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
     observer?.onCall?.(this.#series.name, endMs - startMs, error);

@@ -7,7 +7,7 @@ import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import type { Protocol } from "../../plan/types.ts";
 import type { Driver, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { receivingMsOf } from "../../timing/receive-times.ts";
-import { Silences, type WatchedEndpoint } from "../recording/silences.ts";
+import { TargetWatch, type WatchedEndpoint } from "../recording/target-watch.ts";
 import type { SessionContext } from "./context.ts";
 import type { Evaluation } from "./evaluation.ts";
 import type { StepFailures } from "./failures.ts";
@@ -67,7 +67,7 @@ export class Operation implements ObservedStep {
   }
 
   get watched(): WatchedEndpoint {
-    return (this.#watched ??= Silences.of(this.context.arena.series).endpoint(
+    return (this.#watched ??= TargetWatch.of(this.context.arena.series).endpoint(
       endpointIn({ metric: REQUESTS, tags: this.tags }) || this.name,
     ));
   }

@@ -31,7 +31,7 @@ import { Arena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
-import { Silences } from "../recording/silences.ts";
+import { TargetWatch } from "../recording/target-watch.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { NO_INPUTS } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
@@ -275,12 +275,12 @@ export class RunLoad {
   recordPauses(watch = watchPauses): void {
     const delays = OwnDelays.of(this.#arena.series);
     const { clock } = this.#deps;
-    const silences = Silences.of(this.#arena.series);
-    silences.look(clock.monotonicMs(), clock.nowMs() - this.startAtMs);
+    const target = TargetWatch.of(this.#arena.series);
+    target.look(clock.monotonicMs(), clock.nowMs() - this.startAtMs);
     this.#stopWatchingPauses = watch((elapsedMs, pausedMs) => {
       const runMs = clock.nowMs() - this.startAtMs;
       delays.onPeriod(elapsedMs, pausedMs, runMs);
-      silences.look(clock.monotonicMs(), runMs);
+      target.look(clock.monotonicMs(), runMs);
     });
   }
 
@@ -293,7 +293,7 @@ export class RunLoad {
   close(): void {
     this.#stopWatchingPauses?.();
     for (const { inFlight } of this.#parts) inFlight.close();
-    Silences.of(this.#arena.series).close();
+    TargetWatch.of(this.#arena.series).close();
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }
@@ -365,6 +365,7 @@ export class RunLoad {
     const options = {
       ...common,
       ...data,
+      runStartMs: startAtMs,
       pacingMs,
       onPassedToThread,
       onPassedToAgent,

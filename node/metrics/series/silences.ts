@@ -1,5 +1,5 @@
 // Names the series in which each load thread says when the target left it without answers. engine/recording/silences.ts
-// writes them, and core/aggregation/outages.ts finds the periods on which all threads agree.
+// writes them, and core/aggregation/silences.ts finds the periods on which all threads agree.
 //
 // Every series has the tag `endpoint`, which the series of the whole target lack. Times are milliseconds of the run.
 
@@ -16,6 +16,8 @@ export const SILENCE = {
   after: named("after"),
   /** This counts the threads that saw such a silence after they had had an answer. */
   threads: named("threads"),
+  /** This counts the requests that waited or failed in them. Agents of 0.9 do not record it. */
+  requests: named("requests"),
 } as const;
 
 /** These say which threads would have noticed a silence, and how the endpoint usually answers. */
@@ -31,6 +33,11 @@ export const ANSWERS = {
   fastest: named("fastest"),
   /** For each silence that a late answer ended, this trend has the number of answers since the previous one. */
   between: named("between"),
+  /** This trend has the long waits for an answer. The next has those of them during which later requests were answered. */
+  long: named("long"),
+  overtaken: named("overtaken"),
+  /** This counts the answers of the threads that have had a long wait. */
+  count: named("count"),
 } as const;
 
 /** A thread records no shorter silence. A lower value would record the ordinary waits of many slow endpoints. */

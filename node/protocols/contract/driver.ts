@@ -250,6 +250,8 @@ export interface Call {
   readonly waitingSinceMs?: number | null | undefined;
   /** An HTTP call says here whether its response has begun, which is all that the target owes an event stream. */
   readonly hasHeaders?: boolean;
+  /** This is 0 at first, and changes when headers arrive, when the body moves, and when the target reads an upload. */
+  readonly progress?: number;
   /** Ends the request without calling the sink, and returns the exchange so far. An overdue one counts as a timeout. */
   abort(isOverdue?: boolean): Exchange;
 }

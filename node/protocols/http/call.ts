@@ -14,6 +14,9 @@ import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../contract/d
 import { KeptBody, sizeErrorOf } from "./body.ts";
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 
+/** The kernel of a frozen target still takes the start of an upload, so only what moves after this time is a sign of life. */
+const UPLOAD_BUFFERED_MS = 1000;
+
 const NO_BODY = Buffer.alloc(0);
 
 export abstract class HttpCall implements Call, Exchange, Expiring {
@@ -38,6 +41,8 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   /** True if the request is being retried because the target reported that it did not process the first attempt. */
   isRetry = false;
   #isSettled = false;
+  /** The part of an upload that the target's machine has taken without the target. */
+  #bufferedBytes = 0;
   #body: KeptBody | null = null;
   /** The first bytes of an error response. They are saved for the failure report even if the body is discarded. */
   #start: Buffer = NO_BODY;
@@ -58,6 +63,20 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   get hasHeaders(): boolean {
     return this.status > 0;
+  }
+
+  get progress(): number {
+    if (this.status > 0) return this.status + this.bodyBytes;
+    if (this.request.body === null || monotonicMs() - this.startMs < UPLOAD_BUFFERED_MS) return 0;
+    const takenBytes = this.takenBytes();
+    if (this.#bufferedBytes === 0) this.#bufferedBytes = takenBytes;
+    // The sign keeps the number apart from those of the response.
+    return this.#bufferedBytes - takenBytes;
+  }
+
+  /** Returns a number that grows while the target takes the request's body, or 0 if that is not known. */
+  protected takenBytes(): number {
+    return this.bytesSent;
   }
 
   get body(): Buffer {

@@ -80,6 +80,10 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#call?.hasHeaders ?? true;
   }
 
+  get progress(): number {
+    return this.#call?.progress ?? 0;
+  }
+
   abort(): Exchange {
     if (!this.#isOver) {
       this.#isOver = true;

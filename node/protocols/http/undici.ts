@@ -21,7 +21,7 @@ import {
 } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { Deadlines } from "../../timing/deadlines.ts";
-import { SocketReads } from "../../timing/receive-times.ts";
+import { SocketReads, takenBytesOf } from "../../timing/receive-times.ts";
 import { beforeEventMs } from "../../timing/turns.ts";
 import { ConnectTimings } from "../contract/connect-timings.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
@@ -325,6 +325,11 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
     if (this.isSettled) return;
     const errorDetail = this.#connection.idle.errorOnLost(errorOf(error), monotonicMs());
     this.fail(errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail);
+  }
+
+  protected override takenBytes(): number {
+    const { socket } = this.#connection;
+    return socket === null ? 0 : takenBytesOf(socket);
   }
 
   /** Also counts the bytes, and gives up the connection. Only a complete response leaves it fit for another request. */

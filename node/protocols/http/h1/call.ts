@@ -18,6 +18,7 @@ export interface Carrier {
   /** The error of a request that times out before it is written. */
   readonly openingTimeout: ErrorDetail;
   abandon(call: Http1Call): void;
+  takenBytes?(): number;
 }
 
 export class Http1Call extends HttpCall implements ResponseSink {
@@ -91,6 +92,10 @@ export class Http1Call extends HttpCall implements ResponseSink {
     const { carrier } = this;
     if (this.settle(null)) carrier?.abandon(this);
     return this;
+  }
+
+  protected override takenBytes(): number {
+    return this.carrier?.takenBytes?.() ?? 0;
   }
 
   #timeoutError(): ErrorDetail {

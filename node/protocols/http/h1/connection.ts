@@ -13,7 +13,7 @@ import { errorOf } from "../../../metrics/errors/outcome.ts";
 import type { Renewable } from "../../../net/address-book.ts";
 import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
-import { lastRead, type Read, receivedMs, withRead } from "../../../timing/receive-times.ts";
+import { lastRead, type Read, receivedMs, takenBytesOf, withRead } from "../../../timing/receive-times.ts";
 import { watchWrite } from "../../../timing/turns.ts";
 import { ConnectTimings } from "../../contract/connect-timings.ts";
 import { writePieces } from "../../contract/request-body.ts";
@@ -191,6 +191,10 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.isReady = true;
     if (this.#calls.length === 0) this.idle.onIdle(nowMs);
     if (!this.isClosed) this.#owner.hasRoom(this);
+  }
+
+  takenBytes(): number {
+    return takenBytesOf(this.#socket);
   }
 
   #write(call: Http1Call): void {

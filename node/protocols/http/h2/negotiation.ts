@@ -56,6 +56,10 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     return this.#call?.hasHeaders ?? true;
   }
 
+  get progress(): number {
+    return this.#call?.progress ?? 0;
+  }
+
   abort(): Exchange {
     if (this.#call !== null) this.last = this.#call.abort();
     this.#call = null;

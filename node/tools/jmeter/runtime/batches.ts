@@ -2,7 +2,7 @@
 
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
-import { Silences } from "../../../engine/recording/silences.ts";
+import { TargetWatch } from "../../../engine/recording/target-watch.ts";
 import type { Phase } from "../../../engine/resources.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -78,10 +78,7 @@ export class BatchRecorder {
       const recordOne = this.#recorderOf(tally, interval, atMs);
       for (const [value, count] of Object.entries(tally.values)) for (let i = 0; i < count; i++) recordOne(+value);
     }
-    for (const [name, waitedMs] of batch.waiting ?? [])
-      Silences.of(series)
-        .endpoint(name)
-        .waits(atMs - waitedMs, atMs);
+    for (const [name, waitedMs] of batch.waiting ?? []) TargetWatch.of(series).endpoint(name).inFlight(waitedMs, atMs);
     for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", -1, {}, { host }), 1);
     for (const [scenario, startMs] of typeof this.#part === "string" ? [] : this.#part.startsMs.entries()) {
       if (startMs === null || this.#announced.has(scenario)) continue;
@@ -145,9 +142,9 @@ export class BatchRecorder {
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
     const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });
-    const watched = Silences.of(series).endpoint(name);
+    const watched = TargetWatch.of(series).endpoint(name);
     return (ms) => {
-      watched.ended(atMs - ms, atMs, error === null ? null : ownKind);
+      watched.finished(ms, atMs, isOwnCode ? 0 : Number(status), error === null ? null : kind);
       this.#arena.requestEnded(interval, failed !== null);
       series.warmUp?.requestTook(ms);
       series.request(slot, 0, 0);

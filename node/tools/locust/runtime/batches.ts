@@ -1,7 +1,7 @@
 // Converts the batches of results from one Python process to the same metrics that any other run records.
 
 import type { Arena } from "../../../engine/recording/arena.ts";
-import { Silences } from "../../../engine/recording/silences.ts";
+import { TargetWatch } from "../../../engine/recording/target-watch.ts";
 import { UrlNames } from "../../../engine/recording/url-names.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -120,15 +120,15 @@ export class BatchRecorder {
   }
 
   #watch({ requests, waiting = [] }: Batch, atMs: number): void {
-    const silences = Silences.of(this.#arena.series);
+    const target = TargetWatch.of(this.#arena.series);
     // A request in flight does not show whether it has a name, so every name that looks like a path is grouped.
-    const watched = (name: string) => silences.endpoint(/^(?:\/|https?:\/\/)/.test(name) ? endpointOf(name) : name);
+    const watched = (name: string) => target.endpoint(/^(?:\/|https?:\/\/)/.test(name) ? endpointOf(name) : name);
     for (const [, name, status, error, , timesMs] of requests) {
-      const kind = error === null || status > 0 ? null : kindOf(error);
+      const kind = error === null ? null : kindOf(error);
       const endpoint = watched(name);
-      for (const ms of floatsOf(timesMs)) endpoint.ended(atMs - (ms || 0), atMs, kind);
+      for (const ms of floatsOf(timesMs)) endpoint.finished(ms || 0, atMs, status, kind);
     }
-    for (const [name, waitedMs] of waiting) watched(name).waits(atMs - waitedMs, atMs);
+    for (const [name, waitedMs] of waiting) watched(name).inFlight(waitedMs, atMs);
   }
 
   #failureSlot(error: string, status: string, method: string, name: string): number {

@@ -1,0 +1,142 @@
+// Finds the times in which some kind of event is far more frequent than in the rest of a run.
+//
+// A fixed limit cannot do that: 5 % of errors are a burst in one test and the usual state of another, and two errors
+// among twenty requests are chance. So the run is cut where the share of events changes by more than chance explains
+// (circular binary segmentation, Olshen et al. 2004), and the parts are compared with the quietest one.
+
+import { type Counts, startMsOf } from "../../metrics/series/per-second.ts";
+import { sum } from "./sums.ts";
+
+/** A burst has at least this many events, and this share of the requests. Less shows only in the list of failures. */
+const MIN_EVENTS = 5;
+const MIN_SHARE = 0.02;
+/** Its odds of an event are this many times those of the quietest part. */
+const TIMES_THE_QUIETEST = 3;
+/** A cut needs this G-statistic, and more in a long run, which has more places to try. Chance reaches it in under 1 of 1,000 runs. */
+const MIN_EVIDENCE = 16;
+
+export interface Burst {
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** The first and the last slot with an event. */
+  readonly first: number;
+  readonly last: number;
+  readonly events: number;
+  readonly requests: number;
+}
+
+/** The slots from `from` up to, but not including, `until`. */
+interface Part {
+  readonly from: number;
+  readonly until: number;
+}
+
+/**
+ * `requests` has the number of requests in each slot, the events included. Bursts less than `gapMs` apart are one. With
+ * `isNeverUsual`, the quietest part can be a burst too.
+ */
+export function burstsOf(counts: Counts, requests: readonly number[], gapMs: number, isNeverUsual = false): Burst[] {
+  if (sum([...counts.values()]) < MIN_EVENTS) return [];
+  const events = Array.from(requests, (_, slot) => counts.get(slot) ?? 0);
+  const totals = new Totals(events, requests);
+  const parts = segmented(totals, requests.length);
+  const quietest = parts.reduce((least, part) => Math.min(least, totals.oddsIn(part)), isNeverUsual ? 0 : Infinity);
+  const isBurst = (part: Part): boolean =>
+    totals.eventsIn(part) >= MIN_SHARE * totals.requestsIn(part) && totals.oddsIn(part) > TIMES_THE_QUIETEST * quietest;
+  const joined: { first: number; last: number }[] = [];
+  for (const { from, until } of parts.filter(isBurst)) {
+    const own = events.slice(from, until);
+    const [first, last] = [from + own.findIndex(Boolean), from + own.findLastIndex(Boolean)];
+    const before = joined.at(-1);
+    if (before !== undefined && startMsOf(first) - startMsOf(before.last + 1) < gapMs) before.last = last;
+    else joined.push({ first, last });
+  }
+  return joined.map(({ first, last }) => burstOf(first, last, totals)).filter((one) => one.events >= MIN_EVENTS);
+}
+
+/** Sums the events and the requests of any part in constant time. */
+class Totals {
+  readonly #events = [0];
+  readonly #requests = [0];
+
+  constructor(events: readonly number[], requests: readonly number[]) {
+    for (const [slot, count] of events.entries()) {
+      this.#events.push(this.#events[slot]! + count);
+      this.#requests.push(this.#requests[slot]! + Math.max(count, requests[slot]!));
+    }
+  }
+
+  eventsIn({ from, until }: Part): number {
+    return this.#events[until]! - this.#events[from]!;
+  }
+
+  requestsIn({ from, until }: Part): number {
+    return this.#requests[until]! - this.#requests[from]!;
+  }
+
+  /** A part without requests has the odds Infinity, so that it is never the quietest. */
+  oddsIn(part: Part): number {
+    const others = this.requestsIn(part) - this.eventsIn(part);
+    return others > 0 ? this.eventsIn(part) / others : Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the run of slots in `part` whose events most exceed the part's share, by Kadane's algorithm. */
+  densestIn(part: Part): Part {
+    const share = this.eventsIn(part) / this.requestsIn(part);
+    const excessBefore = (slot: number): number => this.#events[slot]! - share * this.#requests[slot]!;
+    let best = { from: part.from, until: part.from };
+    let [bestExcess, from] = [0, part.from];
+    for (let until = part.from + 1; until <= part.until; until++) {
+      const excess = excessBefore(until) - excessBefore(from);
+      if (excess <= 0) from = until;
+      if (excess <= bestExcess) continue;
+      bestExcess = excess;
+      best = { from, until };
+    }
+    return best;
+  }
+
+  /** Returns the G-statistic for a share inside `inner` that differs from the share in the rest of `outer`. */
+  evidenceFor(inner: Part, outer: Part): number {
+    const [events, requests] = [this.eventsIn(inner), this.requestsIn(inner)];
+    const [allEvents, allRequests] = [this.eventsIn(outer), this.requestsIn(outer)];
+    const apart = likelihood(events, requests) + likelihood(allEvents - events, allRequests - requests);
+    return 2 * (apart - likelihood(allEvents, allRequests));
+  }
+}
+
+function likelihood(events: number, requests: number): number {
+  const term = (count: number): number => (count > 0 ? count * Math.log(count / requests) : 0);
+  return term(events) + term(requests - events);
+}
+
+function segmented(totals: Totals, slots: number): Part[] {
+  const needed = MIN_EVIDENCE + 2 * Math.log(slots);
+  const parts: Part[] = [];
+  for (const open: Part[] = [{ from: 0, until: slots }]; open.length > 0;) {
+    const part = open.pop()!;
+    if (totals.requestsIn(part) === 0) continue;
+    const inner = totals.eventsIn(part) === 0 ? part : totals.densestIn(part);
+    if (totals.evidenceFor(inner, part) < needed) parts.push(part);
+    else open.push({ from: inner.until, until: part.until }, inner, { from: part.from, until: inner.from });
+  }
+  return parts;
+}
+
+/** A burst begins and ends within a slot. The events there, compared with those of the next slot inside, say where. */
+function burstOf(first: number, last: number, totals: Totals): Burst {
+  const eventsAt = (slot: number): number => totals.eventsIn({ from: slot, until: slot + 1 });
+  const coveredMs = (slot: number, inside: number): number => {
+    const fraction = last - first < 2 ? 1 : Math.min(1, eventsAt(slot) / Math.max(1, eventsAt(inside)));
+    return fraction * (startMsOf(slot + 1) - startMsOf(slot));
+  };
+  const whole = { from: first, until: last + 1 };
+  return {
+    fromMs: startMsOf(first + 1) - coveredMs(first, first + 1),
+    untilMs: startMsOf(last) + coveredMs(last, last - 1),
+    first,
+    last,
+    events: totals.eventsIn(whole),
+    requests: totals.requestsIn(whole),
+  };
+}

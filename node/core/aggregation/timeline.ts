@@ -1,0 +1,112 @@
+// Builds the timeline of a run: the periods in which something went wrong, each with its side and the load that it cost.
+// Everything that tells a user of causes reads this list.
+
+import { mostSeriousFirst } from "../../common/seriousness.ts";
+import { nonZero } from "../../metrics/results.ts";
+import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import type { Outage, Period, Summary } from "../summary-type.ts";
+import { type Found, lengthOf, overlapMs, type TimelineInput } from "./found-period.ts";
+import { generatorPeriodsOf } from "./generator-periods.ts";
+import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
+import { sum } from "./sums.ts";
+import { targetPeriodsOf } from "./target-periods.ts";
+
+/** The summary keeps this many periods, outages and names, because each makes every live update larger. */
+const MAX_PERIODS = 50;
+const MAX_OUTAGES = 20;
+const MAX_NAMES = 10;
+
+/** If a run has missed no more than this part of its load, the moments in which it did are not worth telling. */
+const MIN_MISSED_FRACTION = 0.001;
+/** A period that has cost no load is told from these lengths on. That of `no_quorum` includes the rest of the lease. */
+const MIN_HARMLESS_MS: Partial<Record<Period["kind"], number>> = { overloaded: 3000, no_quorum: 6000, vu_limit: 3000 };
+
+const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
+  no_answer: "target",
+  errors: "target",
+  slow: "target",
+  agent_lost: "generator",
+  no_quorum: "generator",
+  overloaded: "generator",
+  vu_limit: "test",
+};
+
+/** `ownDelayMs` is the most that the generator may have added to a duration. */
+export function timelineOf(
+  input: TimelineInput,
+  ownDelayMs: number,
+): Pick<Summary, "timeline" | "timelineOmitted" | "outages"> {
+  const ofTarget = targetPeriodsOf(input);
+  const others = generatorPeriodsOf(input, ofTarget);
+  addLostLoad([...ofTarget, ...others], input);
+  const isOwnDelay = (one: Found): boolean =>
+    one.kind === "slow" &&
+    !one.missedIterations &&
+    2 * ownDelayMs >= one.slowMs! - one.usualMs! &&
+    others.some((other) => other.kind === "overloaded" && 2 * overlapMs(one, other) > lengthOf(one));
+  const all = [
+    ...ofTarget
+      .filter((one) => one.untilMs > (input.plan.warmUpMs ?? 0) || one.missedIterations)
+      .filter((one) => !isOwnDelay(one)),
+    ...worthTelling(others, input),
+  ].map((one) => periodOf(one, input));
+  // What is going on now must reach the live line, however little it has cost so far.
+  const { now = [], past = [] } = Object.groupBy(mostSeriousFirst(all), ({ ongoing }) => (ongoing ? "now" : "past"));
+  const timeline = [...now, ...past].slice(0, MAX_PERIODS).sort((a, b) => a.atSeconds - b.atSeconds);
+  return { timeline, ...nonZero({ timelineOmitted: all.length - timeline.length }), ...outagesOf(timeline) };
+}
+
+function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
+  const total = (field: "missedIterations" | "missedVuMs"): number => sum(periods.map((one) => one[field] ?? 0));
+  const hasMissed = (iterations: number, vuMs: number, fraction: number): boolean =>
+    isTooMuch(iterations, input.iterations.scheduled, fraction) ||
+    isTooMuch(vuMs / 1000, sum(input.vuLedger?.plannedMs ?? []) / 1000, fraction);
+  const isLossTold = hasMissed(total("missedIterations"), total("missedVuMs"), MIN_MISSED_FRACTION);
+  return periods.filter(
+    (one) =>
+      lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0) || (isLossTold && (one.missedIterations || one.missedVuMs)),
+  );
+}
+
+/** Returns the part of that time's load which the period has missed, or else the part that its agents had. */
+function shareOf(one: Found, input: TimelineInput): number {
+  const planned = arrivalsIn(one, input);
+  return planned > 0 && input.isFinal ? Math.min(1, (one.missedIterations ?? 0) / planned) : fractionOf(one, input);
+}
+
+function periodOf(one: Found, input: TimelineInput): Period {
+  const { kind, fromMs, names = [], count, detail, slowMs, usualMs, isTotal, isOutage, isOngoing } = one;
+  const seconds = (ms: number): number => Math.round(ms / 100) / 10;
+  return {
+    kind,
+    side: SIDES[kind],
+    atSeconds: seconds(fromMs),
+    seconds: seconds(lengthOf(one)),
+    ...(names.length > 0 && { names: names.slice(0, MAX_NAMES) }),
+    ...(count !== undefined && { count }),
+    ...(detail !== undefined && { detail }),
+    share: Math.round(1000 * (one.share ?? shareOf(one, input))) / 1000,
+    ...(isTotal && { total: true }),
+    ...(isOutage && { outage: true }),
+    ...(isOngoing && { ongoing: true }),
+    ...(slowMs !== undefined && { slowMs, usualMs: usualMs! }),
+    ...nonZero({ missedIterations: one.missedIterations ?? 0, missedVuSeconds: (one.missedVuMs ?? 0) / 1000 }),
+    ...nonZero({ withoutVu: one.withoutVu ?? 0 }),
+  };
+}
+
+function outagesOf(timeline: readonly Period[]): Pick<Summary, "outages"> {
+  const outages = timeline
+    .filter(({ outage }) => outage)
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, MAX_OUTAGES)
+    .sort((a, b) => a.atSeconds - b.atSeconds)
+    .map(({ atSeconds, seconds, total, ongoing, names }): Outage => ({
+      atSeconds,
+      seconds,
+      ...(total && { total }),
+      ...(ongoing && { ongoing }),
+      ...(names && { endpoints: names }),
+    }));
+  return outages.length === 0 ? {} : { outages };
+}
