@@ -383,6 +383,11 @@ export const SUMMARY = v.object({
   startedAt: v.nullable(v.string()),
   endedAt: v.nullable(v.string()),
   durationSeconds: v.number(),
+  /**
+   * The time that the counts cover, by which rates are divided after the warm-up is taken off. It exceeds the load's
+   * `durationSeconds` if requests began in the graceful stop, and is the whole run for a k6 script. Absent before 0.10.
+   */
+  countedSeconds: optional(amount),
   /** The longest time that the plan's load can take. It is absent for a run without an end, and in summaries of 0.1.0. */
   plannedSeconds: optional(amount),
   /**
@@ -496,6 +501,11 @@ export const SUMMARY = v.object({
   requests: REQUEST_TOTALS,
   /** The durations of all `requests`, of any protocol. Up to 100 endpoints have a `histogram` too. Absent before 0.9. */
   distribution: optional(v.object({ duration: TREND, histogram: HISTOGRAM })),
+  /**
+   * `http_req_duration` without connection errors. Present if that metric has any, as it does for k6, Locust and JMeter.
+   * `steps`, `series` and `distribution` always leave them out.
+   */
+  responseTimes: optional(TREND),
   /**
    * What began in the warm-up. `requests`, `metrics`, `thresholds` and the tables leave it out, and their rates are per
    * second after it. `iterations`, `series`, `locust` and `artillery` include it.

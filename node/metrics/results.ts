@@ -42,6 +42,11 @@ export type ErrorKind = (typeof ERROR_KINDS)[number];
 /** With these errors the target sent no response. */
 export const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
+/** Returns true if a request with this kind of failure could not get or keep its connection. */
+export function isConnectionError(kind: string): boolean {
+  return kind === "blocked" || (kind !== "timeout" && NO_RESPONSE.has(kind));
+}
+
 /**
  * Lists the request phases other than waiting, by k6's names: the delay before connecting, connecting, the TLS
  * handshake, writing the request and reading the response. A phase that a request skips counts as 0.

@@ -12,6 +12,8 @@ export interface Traits {
   readonly numbersIterations?: true;
   /** The results have k6's built-in metrics, and fixed iterations that never started count as dropped. */
   readonly countsAsK6?: true;
+  /** Rates are per second of the whole run: with the setup, the teardown and the iterations that end after the load. */
+  readonly hasRatesOfWholeRun?: true;
   /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
   readonly tagsTrafficByIteration?: true;
   /** A variable of the user's that the code reads and does not get gives only a warning. */

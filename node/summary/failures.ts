@@ -23,6 +23,44 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
 }
 
+/** These kinds of failure are not those of a request. They count checks, captures, iterations and crashes. */
+const NOT_OF_REQUESTS: ReadonlySet<string> = new Set([
+  "check",
+  "missing_capture",
+  "exception",
+  "iteration_failed",
+  "data_exhausted",
+  "test_fail",
+  "repeated",
+  "error_event",
+  "call",
+  "generator",
+  THREAD_CRASH,
+  PROCESS_CRASH,
+]);
+
+/**
+ * Returns the commonest cause of the requests that `requests.failed` counts, summed over the endpoints. Its `name` is the
+ * endpoint that had it most, and `endpoints` counts all that had it.
+ */
+export function mainRequestFailure({
+  failures = [],
+  requests,
+  script,
+  hasCode,
+}: Summary): (Failure & { endpoints: number }) | undefined {
+  if (requests.failed === 0) return undefined;
+  // Locust and JMeter fail a request for a failed check, while plans and scripts do not.
+  const checksFail = hasCode === true && script === undefined;
+  const own = failures.filter(({ kind }) => !NOT_OF_REQUESTS.has(kind) || (checksFail && kind === "check"));
+  const causes = [...Map.groupBy(own, causeOf).values()].map((all) => ({
+    ...all[0]!,
+    count: all.reduce((sum, { count }) => sum + count, 0),
+    endpoints: all.length,
+  }));
+  return causes.sort((a, b) => b.count - a.count)[0];
+}
+
 /** Joins the lines of a script's error and its stack, which would otherwise be shown with escapes. */
 export function onOneLine(error: string): string {
   return error.replace(/\s*\n\s*/g, " ");

@@ -28,10 +28,27 @@ export function trendOf(summary: Pick<Summary, "metrics">, name: string): Trend 
 }
 
 /** Returns the durations that stand for a whole run: of its HTTP requests, or else of its measured calls or gRPC calls. */
-export function durationsOfRun(summary: Pick<Summary, "metrics" | "packages" | "distribution">): Trend | null {
-  const ofHttp = trendOf(summary, "http_req_duration");
+export function durationsOfRun(
+  summary: Pick<Summary, "metrics" | "packages" | "distribution" | "responseTimes">,
+): Trend | null {
+  const ofHttp = summary.responseTimes ?? trendOf(summary, "http_req_duration");
   if (ofHttp?.count) return ofHttp;
   return summary.packages?.calls ? trendOf(summary, "call_duration") : (summary.distribution?.duration ?? ofHttp);
+}
+
+/** Selects the requests that have not failed, by k6's tag. */
+export const SUCCESSFUL = "{expected_response:true}";
+
+/**
+ * Returns the durations of the successful requests if others have failed, whose times may hide them. They are of the
+ * same requests as `durationsOfRun`.
+ */
+export function successfulDurations(summary: Summary): Trend | null {
+  const metric = ["http_req_duration", "call_duration", "grpc_req_duration"].find(
+    (name) => trendOf(summary, name)?.count,
+  );
+  const trend = metric === undefined || summary.requests.failed === 0 ? null : trendOf(summary, metric + SUCCESSFUL);
+  return trend?.count ? trend : null;
 }
 
 /** Returns what `http_reqs` and `http_req_failed` count. As with k6's extensions, that leaves out measured calls. */

@@ -5,7 +5,20 @@ import { counted, duration } from "./format.ts";
 import { nounOf } from "./metrics.ts";
 
 /** Returns the time that the counts of `requests`, `metrics` and the tables cover. */
-export function measuredSeconds({ durationSeconds, warmUp }: Pick<Summary, "durationSeconds" | "warmUp">): number {
+export function measuredSeconds(summary: Pick<Summary, "durationSeconds" | "countedSeconds" | "warmUp">): number {
+  return Math.max(0, countedSecondsOf(summary) - (summary.warmUp?.seconds ?? 0));
+}
+
+/** Returns the same with the warm-up. Releases before 0.10 divided their counts by the duration of the load. */
+export function countedSecondsOf({
+  durationSeconds,
+  countedSeconds,
+}: Pick<Summary, "durationSeconds" | "countedSeconds">): number {
+  return countedSeconds ?? durationSeconds;
+}
+
+/** Returns the time after the warm-up in which iterations were started. */
+export function loadSeconds({ durationSeconds, warmUp }: Pick<Summary, "durationSeconds" | "warmUp">): number {
   return Math.max(0, durationSeconds - (warmUp?.seconds ?? 0));
 }
 
@@ -32,7 +45,7 @@ export function measuredIterations({ iterations, warmUp }: Pick<Summary, "iterat
 export function hasOnlyWarmedUp(summary: Summary): boolean {
   const { warmUp, requests } = summary;
   if (warmUp === undefined) return false;
-  if (measuredSeconds(summary) === 0) return true;
+  if (loadSeconds(summary) === 0) return true;
   if (requests.total + requests.unanswered > 0) return false;
   // A test without requests is measured by its iterations, and a subscription or an open stream by its messages.
   const isOfIterations = warmUp.requests === 0 && measuredIterations(summary) > 0;

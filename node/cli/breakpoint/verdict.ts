@@ -4,14 +4,14 @@ import type { MovedSeries, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
 import { sharedPauses } from "../../summary/comparing/busy-machine.ts";
 import { movedSeries } from "../../summary/comparing/moved.ts";
-import { causeOf } from "../../summary/failures.ts";
+import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
-import { measuredSeconds } from "../../summary/warm-up.ts";
+import { loadSeconds } from "../../summary/warm-up.ts";
 import { type Bounds, type Tried, boundsOf, highestPassOf, limitRangeOf, triesAt, wasBusy } from "./search.ts";
 
 /** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
@@ -81,7 +81,7 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
   const { total, failed, unanswered } = summary.requests;
   const requests = total + unanswered;
   const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
-  const seconds = Math.min(measuredSeconds(summary), durationMs / 1000);
+  const seconds = Math.min(loadSeconds(summary), durationMs / 1000);
   const started = summary.iterations.started - (summary.warmUp?.iterations ?? 0);
   const achievedRate = seconds > 0 ? (isUsers ? total : started) / seconds : 0;
   const durations = durationsOfRun(summary);
@@ -157,8 +157,10 @@ function endpointOf(summary: Summary): Pick<Step, "endpoint"> {
   return found === undefined ? {} : { endpoint: found[0] };
 }
 
-function targetReason({ thresholds, failures = [], requests }: Summary, failedFraction: number): StepFailure | null {
-  const topFailure = failures[0] && causeOf(failures[0]);
+function targetReason(summary: Summary, failedFraction: number): StepFailure | null {
+  const { thresholds, failures = [], requests } = summary;
+  const failure = mainRequestFailure(summary) ?? failures[0];
+  const topFailure = failure && causeOf(failure);
   const top = topFailure === undefined ? "" : `; mostly ${topFailure}`;
   const crossed = thresholds.find(isFailing);
   if (crossed !== undefined) {

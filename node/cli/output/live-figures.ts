@@ -1,10 +1,10 @@
 // Picks the figures of a running test that show trouble early: rate, latency, failures, users, agents and thresholds.
 
 import { printable } from "../../common/printable.ts";
-import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import type { Failure, SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
 import { clipped, MIN_WORD_COLUMNS } from "../../summary/columns.ts";
-import { causeOf } from "../../summary/failures.ts";
+import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
 import { mainOutage, outageBrief } from "../../summary/outages.ts";
@@ -84,13 +84,21 @@ function generatorOf(summary: Summary): Figure[] {
   return verdict === "ok" ? [] : [{ text: `generator ${verdict}`, tone: verdict === "strained" ? "warn" : "bad" }];
 }
 
-/** Describes the most frequent failure. That may be a failed check or an exception, even if every request succeeded. */
-function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }: Summary): Figure[] {
+/** Describes the failed requests with their own cause, and then any commoner failure, such as a check or an exception. */
+function failuresOf(summary: Summary): Figure[] {
+  const { total, failed } = summary.requests;
+  const [top] = summary.failures ?? [];
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
-  const share = failed === 0 ? "failures" : `${percent(failed / total)} of ${nounOf({ steps })}s failed`;
-  const reason =
-    top === undefined ? "" : `, most often ${liveName(causeOf(top), MAX_CAUSE_COLUMNS)} (${liveName(top.name)})`;
-  return [{ text: share + reason, tone: "bad" }];
+  const described = (failure: Failure, others = 0): string =>
+    `${liveName(causeOf(failure), MAX_CAUSE_COLUMNS)} (${liveName(failure.name)}${others > 0 ? ` and ${others} more` : ""})`;
+  if (failed === 0) return [{ text: `failures, most often ${described(top!)}`, tone: "bad" }];
+  const own = mainRequestFailure(summary);
+  const reason = own === undefined ? "" : `, most often ${described(own, own.endpoints - 1)}`;
+  const isOther = top !== undefined && top.count > failed;
+  return [
+    { text: `${percent(failed / total)} of ${nounOf(summary)}s failed${reason}`, tone: "bad" },
+    ...(isOther ? [{ text: `and ${top.count} times ${described(top)}`, tone: "bad" } as const] : []),
+  ];
 }
 
 function heldText(thresholds: Summary["thresholds"]): string {

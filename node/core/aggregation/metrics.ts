@@ -20,7 +20,15 @@ import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import { histogramOf } from "./histograms.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, isMeasuredCall, type Quantile, type Reading, sketchOf } from "./readings.ts";
+import {
+  countOf,
+  isMeasuredCall,
+  isUntimed,
+  type Quantile,
+  type Reading,
+  responseTimesOf,
+  sketchOf,
+} from "./readings.ts";
 import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
 import { selectorOf } from "./thresholds.ts";
@@ -34,6 +42,8 @@ const BUILT_IN_TRENDS = [
   "iteration_duration",
   "pacing_error",
 ];
+
+const REQUEST_DURATIONS = ["http_req_duration", "call_duration", "grpc_req_duration"];
 
 /** The summary of a script also lists these metrics of k6, if they have data. */
 const K6_METRICS = [
@@ -86,10 +96,14 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   return requests;
 }
 
-export function distributionOf({ readings }: Merged): Pick<Summary, "distribution"> {
-  const sketch = sketchOf(readings.requests.all, "duration");
+export function distributionOf({ readings }: Merged): Pick<Summary, "distribution" | "responseTimes"> {
+  const sketch = responseTimesOf(readings.requests.all, "duration");
   const duration = trendOf(sketch);
-  return duration.count === 0 ? {} : { distribution: { duration, histogram: histogramOf(sketch) } };
+  const ofHttp = readings.requestsOf("http_req_duration", {});
+  return {
+    ...(duration.count > 0 && { distribution: { duration, histogram: histogramOf(sketch) } }),
+    ...(ofHttp.some(isUntimed) && { responseTimes: trendOf(responseTimesOf(ofHttp, "duration")) }),
+  };
 }
 
 export function packagesOf({ readings }: Merged): Pick<Summary, "packages"> {
@@ -119,9 +133,14 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
     readings.steps.all.some(isMeasuredCall) || thresholds.some((one) => one.metric === metric);
   const ofCalls = [...CALL_METRICS.keys()].filter((metric) => readings.isOfCalls(metric) && isWanted(metric));
   const names = [...BUILT_IN_TRENDS, ...(countsAsK6 ? K6_METRICS : []), ...ofCalls, ...readings.customMetrics()];
+  const listed = names.filter(isListed);
+  // Failures are often much faster or slower than the real answers. k6 has this row for HTTP even without any.
+  const showsSuccessful = (metric: string): boolean =>
+    (countsAsK6 && metric === "http_req_duration") ||
+    (listed.includes(metric) && countOf(readings.requestsOf(metric, {}), "failed") > 0);
   const selectors = [
-    ...names.filter(isListed).map((metric) => ({ metric, tags: {} })),
-    ...(countsAsK6 ? [{ metric: "http_req_duration", tags: { expected_response: "true" } }] : []),
+    ...listed.map((metric) => ({ metric, tags: {} })),
+    ...REQUEST_DURATIONS.filter(showsSuccessful).map((metric) => ({ metric, tags: { expected_response: "true" } })),
     ...thresholds.filter(({ tags }) => Object.keys(tags).length > 0),
   ];
   return Object.fromEntries(

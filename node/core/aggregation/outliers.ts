@@ -13,7 +13,7 @@ import type { MemberRecord } from "../records.ts";
 import type { Contrast, Part, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round, trendOf } from "./metrics.ts";
-import { countOf, type Quantile, Readings, sketchOf } from "./readings.ts";
+import { countOf, type Quantile, Readings, responseTimesOf } from "./readings.ts";
 import { compareText, reservedTags, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
 
@@ -66,7 +66,7 @@ export function agentSeries(
     const total = countOf(rows, "count");
     if (total === 0) return [];
     const tags = reservedTags({ agent: own.name, member: own.id, node, scenario, zone: own.zone });
-    const { index, count, sum, min: minMs, max: maxMs } = sketchOf(rows, "duration");
+    const { index, count, sum, min: minMs, max: maxMs } = responseTimesOf(rows, "duration");
     return [
       {
         metric: BY_AGENT.durations,
@@ -110,7 +110,7 @@ export function slowAgentsOf({ readings, intervals }: Merged): Pick<Summary, "sl
   const samples = samplesOf(readings, BY_AGENT, "agent", "zone");
   const contrasts = contrastsOf(samples, intervals, quantile);
   if (contrasts.size === 0) return {};
-  const overall = sketchOf(readings.requests.all, "duration");
+  const overall = responseTimesOf(readings.requests.all, "duration");
   const named = [...Map.groupBy(samples, ({ among, name }) => `${among} ${name}`).values()]
     .filter((all) => all.some((sample) => contrasts.has(sample)))
     .map((all) => ({ part: partOf(all, contrasts, quantile), all }))

@@ -14,7 +14,13 @@ import type {
   Trend,
   Traces,
 } from "../../metrics/series/series.ts";
-import { CALL_PROTOCOL, CALLS_WITH_REQUESTS, INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
+import {
+  CALL_PROTOCOL,
+  CALLS_WITH_REQUESTS,
+  INTERNAL_PREFIX,
+  READ_DELAY,
+  UNTIMED,
+} from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
@@ -67,6 +73,15 @@ const SKETCHES = {
 
 export function sketchOf(series: RequestSeries, field: keyof typeof SKETCHES): SketchData {
   return mergeAll(series, SKETCHES[field]);
+}
+
+/** Works like `sketchOf`, but for our own tables, to which a refused connection adds no time. */
+export function responseTimesOf(series: RequestSeries, field: keyof typeof SKETCHES): SketchData {
+  return sketchOf(series.some(isUntimed) ? series.filter((one) => !isUntimed(one)) : series, field);
+}
+
+export function isUntimed(series: RequestRow): boolean {
+  return series.tags.some(({ name }) => name === UNTIMED.name);
 }
 
 const counter = (total: number): Counter => ({ type: "counter", sum: total });

@@ -7,7 +7,7 @@ import { byRow } from "./endpoint-rows.ts";
 import { histogramOf, rowsWithHistogram } from "./histograms.ts";
 import type { Merged } from "./merge-reports.ts";
 import { namesOf, trendOf } from "./metrics.ts";
-import { countOf, type RequestSeries, sketchOf } from "./readings.ts";
+import { countOf, type RequestSeries, responseTimesOf } from "./readings.ts";
 import { tagOf } from "./series-table.ts";
 
 /** `steps` has a row for each step of the plan, even if it never ran, and then for each other name in the series. */
@@ -44,7 +44,7 @@ function withHistograms(
       );
   }
   for (const row of rowsWithHistogram([...seriesOf.keys()], isFinal))
-    row.histogram = histogramOf(sketchOf(seriesOf.get(row)!, "duration"));
+    row.histogram = histogramOf(responseTimesOf(seriesOf.get(row)!, "duration"));
   return table;
 }
 
@@ -70,14 +70,14 @@ function tableOf(
 }
 
 function rowOf(series: RequestSeries, protocol: string): Step {
-  const duration = trendOf(sketchOf(series, "duration"));
+  const duration = trendOf(responseTimesOf(series, "duration"));
   const wasNeverLate = series.every((one) => one.latency === one.duration);
   return {
     protocol,
     requests: countOf(series, "count"),
     failed: countOf(series, "failed"),
     duration,
-    latency: wasNeverLate ? { ...duration } : trendOf(sketchOf(series, "latency")),
-    waiting: trendOf(sketchOf(series, "waiting")),
+    latency: wasNeverLate ? { ...duration } : trendOf(responseTimesOf(series, "latency")),
+    waiting: trendOf(responseTimesOf(series, "waiting")),
   };
 }

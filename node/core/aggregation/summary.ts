@@ -33,6 +33,7 @@ import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
+import { countedMsOf } from "./counted-time.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -116,7 +117,8 @@ export function summarise(
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
-  const seconds = measuredMs / 1000;
+  const countedMs = countedMsOf(merged.readings, clock.elapsedMs);
+  const seconds = Math.max(0, countedMs - (plan.warmUpMs ?? 0)) / 1000;
   const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
@@ -138,6 +140,7 @@ export function summarise(
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
+    countedSeconds: round(countedMs / 1000),
     ...plannedOf(plan, merged, clock),
     ...missesOf(merged, plan),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
@@ -151,7 +154,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    ...measurementsOf(plan, merged, seconds, clock.elapsedMs / 1000),
+    ...measurementsOf(plan, merged, seconds, countedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan, clock),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
@@ -187,7 +190,7 @@ function measurementsOf(
   merged: Merged,
   seconds: number,
   wholeSeconds: number,
-): Pick<Summary, "requests" | "packages" | "distribution" | "warmUp" | "wholeRun" | "metrics"> {
+): Pick<Summary, "requests" | "packages" | "distribution" | "responseTimes" | "warmUp" | "wholeRun" | "metrics"> {
   return {
     ...packagesOf(merged),
     requests: requestsOf(merged, seconds),

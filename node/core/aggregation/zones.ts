@@ -10,7 +10,7 @@ import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import type { Summary, ZoneSummary } from "../summary-type.ts";
 import { merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
 import { round, trendOf } from "./metrics.ts";
-import { countOf, type Reading, type Readings, sketchOf, zoneKeyOf } from "./readings.ts";
+import { countOf, type Reading, type Readings, responseTimesOf, zoneKeyOf } from "./readings.ts";
 import { compareText } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
@@ -28,7 +28,7 @@ export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Sna
   };
   const { all } = readings.requests;
   for (const field of COUNTS) add(INTERNAL_PREFIX + field, { type: "counter", sum: countOf(all, field) });
-  for (const field of TRENDS) add(INTERNAL_PREFIX + field, { type: "trend", sketch: sketchOf(all, field) });
+  for (const field of TRENDS) add(INTERNAL_PREFIX + field, { type: "trend", sketch: responseTimesOf(all, field) });
   for (const { metric, tags } of plan.thresholds) {
     const { zone: selected, ...others } = tags;
     if (selected !== zone) continue;

@@ -13,6 +13,7 @@ import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import { nextChangeMs } from "../executors/scenario.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
+import { coverTime } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { Silences } from "../recording/silences.ts";
@@ -166,7 +167,10 @@ export class ChildLoad {
     this.#batchBeganMs = atMs - batch.elapsedMs;
     const silences = Silences.of(part.arena.series);
     silences.look(atMs, atMs - this.startAtMs);
-    part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    const shortestMs = part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    // A batch says only that its requests ended during it. If one may have begun before the load's end, nothing changes.
+    if (this.#batchBeganMs - shortestMs > this.#endAtMs())
+      coverTime(part.arena.series, this.startAtMs, atMs - shortestMs);
     if (batch.isLast) silences.close();
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);

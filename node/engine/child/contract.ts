@@ -104,8 +104,11 @@ export interface ChildTest {
   setup(index: number): object;
   /** Returns the users that the whole swarm should be running at `elapsedMs`, which never decreases between calls. */
   usersAt(elapsedMs: number, factors: readonly Factor[]): object;
-  /** Returns a recorder for the batches of one process and of its replacements. */
-  recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): void };
+  /**
+   * Returns a recorder for the batches of one process and of its replacements. `record` returns the shortest duration of
+   * the batch's requests, or Infinity if it has none.
+   */
+  recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): number };
   /** Receives the messages that are specific to the tool. */
   onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
   /** Rewrites a text from the process for the log, for example by removing the temporary folder from paths. */

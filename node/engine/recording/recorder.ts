@@ -202,8 +202,11 @@ export class Recorder {
     this.#words[2 * slot + VERSION]!++;
   }
 
-  /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
-  timings(given: number, durationMs: number, latencyMs: number, waitingMs: number): void {
+  /**
+   * Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. `isTimed` is false for a
+   * series with the tag `UNTIMED`, whose durations stay out of the time series.
+   */
+  timings(given: number, durationMs: number, latencyMs: number, waitingMs: number, isTimed = true): void {
     const slot = this.#placed(given);
     // Clock rounding can make a duration slightly negative.
     const tookMs = durationMs > 0 ? durationMs : 0;
@@ -222,14 +225,14 @@ export class Recorder {
     const words = this.#words;
     // Update min and max before the buckets, so that a reader never sees a counted value outside min and max.
     include(numbers, slot + DURATION, tookMs);
-    include(numbers, OVERALL, tookMs);
+    if (isTimed) include(numbers, OVERALL, tookMs);
     include(numbers, slot + LATENCY, sinceDueMs);
     if (waiting !== 0) {
       include(numbers, slot + WAITING, waitingMs);
       words[waiting]!++;
     }
     words[duration]!++;
-    words[overall]!++;
+    if (isTimed) words[overall]!++;
     words[latency]!++;
     words[2 * slot + VERSION]!++;
   }

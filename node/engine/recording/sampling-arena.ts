@@ -4,7 +4,7 @@
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
-import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
+import { CHECKS, GROUP_DURATION, type Tag, UNTIMED } from "../../metrics/series/series.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { CALL_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
@@ -228,6 +228,7 @@ class SamplingRecorder extends Recorder {
     const { metric, type, tags: list } = parseKey(new SeriesView(this.#memory).text(2 * slot + KEY));
     const tags: Tags = { group: "", ...Object.fromEntries(list.map(({ name, value }) => [name, value])) };
     delete tags[ENDPOINT];
+    delete tags[UNTIMED.name];
     // Our results identify a WebSocket by the `name` tag, whereas k6's samples use the `url` tag.
     if (metric.startsWith("ws_") && tags["name"]?.includes("://")) {
       tags["url"] ??= tags["name"];

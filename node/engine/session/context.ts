@@ -42,6 +42,9 @@ export interface SessionContext {
     /** Returns every part of the load that this thread has had in a past period of swarm time. Set only for scripts. */
     readonly stripesBetween?: ((fromMs: number, toMs: number) => readonly Stripe[]) | undefined;
   };
+  /** These extend the time of the run's rates, and take a monotonic instant. Absent in setup, teardown and `debug`. */
+  readonly onRequestStart?: (monotonicMs: number) => void;
+  readonly onIterationEnd?: (monotonicMs: number) => void;
   /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;
 }

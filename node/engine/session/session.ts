@@ -140,6 +140,7 @@ export class Session implements CallOwner {
     pulse();
     for (let i = 0; i < this.#calls.length; i++) this.#calls[i]!.caller?.onIterationEnd?.();
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
+    this.context.onIterationEnd?.(endMs);
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
 
@@ -147,6 +148,7 @@ export class Session implements CallOwner {
   interrupt(): void {
     this.abortCalls();
     this.context.arena.interrupted(this.context.scenario);
+    this.context.onIterationEnd?.(monotonicMs());
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
 

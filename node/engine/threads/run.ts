@@ -29,6 +29,7 @@ import { VusLoad } from "../executors/vus.ts";
 import { NO_RUNNER, WaitingLoad } from "../executors/waiting.ts";
 import { Arena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
+import { coverTime } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Silences } from "../recording/silences.ts";
@@ -78,6 +79,8 @@ export class RunLoad {
   #segments: readonly Segment[];
   readonly #deps: RunDeps;
   readonly #arena: Arena;
+  /** The swarm time at which the load ends. A stop changes it. */
+  #endAtMs: number;
   readonly #widthMs: number;
   readonly #gate: Gate;
   readonly #stop: StopOrder;
@@ -114,6 +117,7 @@ export class RunLoad {
           post: (batch) => deps.notify({ kind: "samples", run: start.run, batch }),
         })
       : new Arena(start.shape, start.memory);
+    this.#endAtMs = start.endAtMs;
     this.#widthMs = intervalMs(maxDurationMs(start.plan));
     const { clock, wake } = deps;
     const { warmUpMs } = start.plan;
@@ -204,6 +208,7 @@ export class RunLoad {
     const lease = this.#lease();
     const { segments, assigned, epoch = 0 } = message;
     this.#segments = segments;
+    this.#endAtMs = message.endAtMs;
     this.#timed = withStarts(plan, message.starts);
     if (epoch !== this.#ends.epoch) this.#ends = { epoch, scenarios: [] };
     this.#timed.scenarios.forEach((scenario, index) => {
@@ -311,6 +316,10 @@ export class RunLoad {
     const gate = this.#gate;
     const intervalAt = this.#intervalAt;
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
+    const cover = (monotonicMs: number): void => {
+      const atMs = clock.swarmOf(monotonicMs);
+      if (atMs > this.#endAtMs) coverTime(arena.series, startAtMs, atMs);
+    };
     const targets = new Targets(plan.targets);
     const resources = this.#resources;
     return {
@@ -333,6 +342,8 @@ export class RunLoad {
       resources,
       uniqueRows,
       intervalOf,
+      onRequestStart: cover,
+      ...(plan.hasRatesOfWholeRun && { onIterationEnd: cover }),
     };
   }
 

@@ -1,7 +1,7 @@
 // Names the metrics and labels that users define, so that they are valid everywhere and never collide with our own.
 
 import { createHash } from "node:crypto";
-import { OTHER, type Tag } from "../series/series.ts";
+import { OTHER, type Tag, UNTIMED } from "../series/series.ts";
 import { WARM_UP_TAG } from "../series/warm-up.ts";
 import type { Meter } from "./meters.ts";
 import { type Label, labelValue } from "./reading.ts";
@@ -33,7 +33,7 @@ export function overflowMeter({ type, labels }: Meter): Meter {
 /** Converts a series' tags to `tag_*` labels. It skips the `known` tags, which the meter already has labels for. */
 export function tagLabels(tags: readonly Tag[], known: ReadonlySet<string>): Label[] {
   return tags
-    .filter(({ name, value }) => value !== "" && name !== WARM_UP_TAG && !known.has(name))
+    .filter(({ name, value }) => value !== "" && name !== WARM_UP_TAG && name !== UNTIMED.name && !known.has(name))
     .slice(0, MAX_TAG_LABELS)
     .map(({ name, value }) => [`tag_${validName(name)}`, labelValue(value)]);
 }

@@ -235,6 +235,17 @@ export const GROUP_DURATION = "group_duration";
 /** This counter has the tag `scenario`. It counts the VUs that moved to another thread or agent and started afresh. */
 export const VUS_MOVED = "vus_moved";
 
+/** This gauge has the milliseconds into the run at which something that is counted happened after the end of the load. */
+export const COUNTED_UNTIL = "loadswarm.counted_until";
+/** This counter has the milliseconds that a k6 script's `setup` and `teardown` took. As in k6, rates include them. */
+export const PHASE_TIME = "loadswarm.phase_time";
+
+/**
+ * This tag marks requests whose duration says nothing about response times, such as refused connections. k6, Locust and
+ * JMeter give them a duration, so their metrics have it, and our own tables and charts leave it out.
+ */
+export const UNTIMED: Tag = { name: "loadswarm.untimed", value: "true", isReserved: true };
+
 /** This gauge has the tag `scenario`, and the values of `iterationInTest` that a script has read. */
 export const NUMBERS_READ = "loadswarm.numbers_read";
 

@@ -20,6 +20,7 @@ import {
   nounOf,
   phasesOf,
   phaseText,
+  successfulDurations,
   trendValue,
 } from "../metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
@@ -112,11 +113,13 @@ function section<T>(
 function facts(summary: Summary): string[] {
   const { agents, requests, iterations, generator, durationSeconds } = summary;
   const dropped = Object.values(iterations.dropped).reduce((sum, count) => sum + count, 0);
+  const [all, successful] = [durationsOfRun(summary), successfulDurations(summary)];
   const figures = {
     duration: duration(durationSeconds * 1000),
     [`${nounOf(summary)}s`]: `${requests.total} (${trim(requests.rate)}/s)`,
     failed: requests.failed === 0 ? "none" : percent(requests.failed / requests.total),
-    "p(95)": duration(durationsOfRun(summary)?.["p(95)"] ?? 0),
+    "p(95)": all?.count ? duration(all["p(95)"]) : "-",
+    ...(successful && { "p(95) of the successful": duration(successful["p(95)"]) }),
     agents: `${agents.reported} of ${agents.planned}${peakNote(summary)}${agents.lost > 0 ? `, ${agents.lost} lost` : ""}`,
     generator: generator.verdict,
   };

@@ -1,6 +1,6 @@
 // Renders the results of the compact text summary. Each good result takes at most a line, and problems get details.
 
-import type { Metric, Summary } from "../../core/summary-type.ts";
+import type { Metric, Summary, Trend } from "../../core/summary-type.ts";
 import { packed, padded, widthOf } from "../columns.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, counted, perSecond } from "../format.ts";
@@ -15,6 +15,7 @@ import {
   nounOf,
   phasesOf,
   phaseText,
+  SUCCESSFUL,
   trendOf,
   trendValue,
   usesOnlyPackages,
@@ -48,14 +49,17 @@ export function compactResults(summary: Summary, style: Style): string[] {
     if (widthOf(name) <= NAME_WIDTH) return packed(`  ${padded(name, NAME_WIDTH, ".")}: `, figures, gap, style.columns);
     return packed(`  ${style.name(name)}: `, figures, gap, style.columns);
   };
-  const metric = ([name, one]: [string, Metric]): string[] =>
-    isTrend(one)
-      ? line(
-          name,
-          style.trendCells?.(name, one) ?? STATISTICS.map((each) => `${each}=${trendValue(name, one[each])}`),
-          " ",
-        )
-      : line(name, figuresOf(name, one));
+  const cells = (name: string, trend: Trend): string[] =>
+    style.trendCells?.(name, trend) ?? STATISTICS.map((each) => `${each}=${trendValue(name, trend[each])}`);
+  const metric = ([name, one]: [string, Metric]): string[] => {
+    if (!isTrend(one)) return line(name, figuresOf(name, one));
+    const successful = trendOf(summary, name + SUCCESSFUL);
+    const isApart = requests.failed > 0 && successful !== null && successful.count > 0;
+    return [
+      ...line(name, cells(name, one), " "),
+      ...(isApart ? line("  successful only", cells(name, successful), " ") : []),
+    ];
+  };
   const lineIf = (name: string, figures: readonly string[]): string[] =>
     figures.length === 0 ? [] : line(name, figures.map(style.bad));
   const { main, ofCalls, others } = metricsShown(summary);

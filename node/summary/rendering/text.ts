@@ -31,7 +31,7 @@ import {
 import { select } from "../selection.ts";
 import { withEachCauseOnce } from "../shared-causes.ts";
 import { stateText } from "../state.ts";
-import { measuredSeconds, measuredIterations } from "../warm-up.ts";
+import { countedSecondsOf, measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
 import {
@@ -303,7 +303,7 @@ function execution(summary: Summary, style: Style): string[] {
   const droppedTotal = followsK6(summary)
     ? (ofScript?.count ?? 0)
     : Object.values(dropped).reduce((sum, count) => sum + count, 0);
-  const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
+  const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, countedSecondsOf(summary))}`);
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);
   const trends = metricsOf(summary, (name) =>

@@ -5,9 +5,9 @@ import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../agents.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
-import { durationsOfRun, nounOf } from "../metrics.ts";
+import { durationsOfRun, nounOf, successfulDurations } from "../metrics.ts";
 import { hasEnded, hasHeld, isFailing } from "../state.ts";
-import { measuredIterations, measuredSeconds } from "../warm-up.ts";
+import { measuredIterations, loadSeconds } from "../warm-up.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
 
@@ -33,7 +33,7 @@ export function tilesOf(summary: Summary): Tile[] {
   const planned = isLive ? currentOf(summary, "target") : mean(iterations.scheduled);
   const hasPlannedRate = planned !== null && points.some(({ target }) => target > 0);
   // A planned rate is held against the ledger, which includes the warm-up.
-  const seconds = measuredSeconds(summary);
+  const seconds = loadSeconds(summary);
   const measured = seconds === 0 ? null : (iterations.started - (summary.warmUp?.iterations ?? 0)) / seconds;
   const ofRun = hasPlannedRate ? mean(iterations.started) : measured;
   const started = isLive ? currentOf(summary, "started") : ofRun;
@@ -62,6 +62,7 @@ export function tilesOf(summary: Summary): Tile[] {
       value: orDash(isLive ? last?.p95 || null : overall?.["p(95)"], duration),
       note: isLive ? `${orDash(overall?.["p(95)"], duration)} overall` : `median ${orDash(overall?.med, duration)}`,
     },
+    ...successfulTile(summary),
     {
       name: "Iterations per second",
       value: orDash(started),
@@ -73,6 +74,13 @@ export function tilesOf(summary: Summary): Tile[] {
     ...agentTile(summary, isLive ? (summary.current ?? last)?.agents : undefined),
     ...thresholdTile(summary),
   ];
+}
+
+function successfulTile(summary: Summary): Tile[] {
+  const trend = successfulDurations(summary);
+  return trend === null
+    ? []
+    : [{ name: "Successful only, p95", value: duration(trend["p(95)"]), note: `median ${duration(trend.med)}` }];
 }
 
 function tokenTile({ metrics }: Summary): Tile[] {

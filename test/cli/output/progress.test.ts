@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { liveFigures } from "../../../node/cli/output/live-figures.ts";
 import { startProgress, withShortfallNotes } from "../../../node/cli/output/progress.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { HOSTILE, SHOWN } from "../../support/controls.ts";
@@ -279,4 +280,26 @@ it("a threshold without data is not said to hold", async () => {
   const thresholds = [{ metric: "http_req_failed", expression: "rate<0.01", ok: true, value: null, noData: true }];
   (await startProgress(io.stdout, io)).update({ ...summary, thresholds });
   assert.match(io.stdout.text, /thresholds have no data/);
+});
+
+it("the share of failed requests stands beside their own cause, summed over the endpoints", () => {
+  const failure = (name, kind, status, reason, count) => ({ name, kind, status, reason, count });
+  const lineOf = (...failures) => {
+    const requests = { ...summary.requests, total: 90, failed: 30 };
+    return liveFigures({ ...summary, requests, failures }, null)[2]
+      .map(({ text }) => text)
+      .join(", ");
+  };
+  assert.equal(
+    lineOf(failure("get", "missing_capture", 200, "wait", 60), failure("get", "status", 429, "Too Many Requests", 30)),
+    "33.33% of requests failed, most often status 429 Too Many Requests (get), and 60 times capture found nothing: wait (status 200) (get)",
+  );
+  assert.equal(
+    lineOf(
+      failure("default", "exception", 0, "Something went wrong.", 30),
+      failure("c", "status", 500, "", 12),
+      ...["a", "b"].map((name) => failure(name, "refused", 0, "ECONNREFUSED", 9)),
+    ),
+    "33.33% of requests failed, most often refused: ECONNREFUSED (a and 1 more)",
+  );
 });

@@ -172,7 +172,11 @@ describe("the summary of series", () => {
   it("lists custom metrics and selected series with their types", () => {
     const thresholds = [on("orders", { kind: "odd" }, "count>0"), on("http_req_failed", { team: "none" }, "rate<1")];
     const { metrics } = summaryOf(REPORTS, thresholds);
-    const { balance, ...others } = Object.fromEntries(Object.entries(metrics).slice(10));
+    const {
+      balance,
+      "http_req_duration{expected_response:true}": successful,
+      ...others
+    } = Object.fromEntries(Object.entries(metrics).slice(10));
     assert.deepEqual(others, {
       cached: { type: "rate", rate: 0.625, passes: 5, fails: 3 },
       orders: { type: "counter", count: 8, rate: 0.8 },
@@ -182,6 +186,7 @@ describe("the summary of series", () => {
     });
     assert.deepEqual([balance.type, balance.count, Math.round(balance.med), balance.max], ["trend", 5, -10, 5e12]);
     assert.deepEqual([metrics.http_req_duration.type, metrics.http_req_duration.count], ["trend", 7]);
+    assert.equal(successful.count, 6, "one of the seven requests has failed");
   });
 
   it("names the protocol of each step, and gives a row to a step that is not in the plan", () => {

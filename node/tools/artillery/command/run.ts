@@ -24,7 +24,7 @@ import type { Loaded } from "../../../loader/load.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
-import { asWholeRun, hasOnlyWarmedUp, measuredIterations } from "../../../summary/warm-up.ts";
+import { asWholeRun, hasOnlyWarmedUp, countedSecondsOf, measuredIterations } from "../../../summary/warm-up.ts";
 import type { ArtilleryFlags } from "../flags.ts";
 import { modulesAmong, needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
@@ -181,9 +181,10 @@ function periodAfterWarmUp(summary: Summary, test: TestFile): ReturnType<typeof 
   );
 }
 
-function spanOf({ startedAt, durationSeconds }: Summary): [fromMs: number, toMs: number] {
+function spanOf(summary: Summary): [fromMs: number, toMs: number] {
+  const { startedAt } = summary;
   const fromMs = startedAt === null ? Date.now() : Date.parse(startedAt);
-  return [fromMs, fromMs + Math.round(durationSeconds * 1000)];
+  return [fromMs, fromMs + Math.round(countedSecondsOf(summary) * 1000)];
 }
 
 /** Hides the progress display, but still shows the processor's log output, as Artillery does. */

@@ -7,8 +7,9 @@ import type { Phase } from "../../../engine/resources.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
+import { isConnectionError } from "../../../metrics/results.ts";
 import { CHECKS, FAILURES, GROUP_DURATION, REFUSED_HOSTS, REQUESTS } from "../../../metrics/series/series.ts";
-import type { SeriesType } from "../../../metrics/series/series.ts";
+import { type SeriesType, UNTIMED } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { GROUP_START, STOPPED_THREADS, TEST_STOPS } from "../plan/metrics.ts";
 import type { GroupStarts } from "./group-starts.ts";
@@ -72,11 +73,13 @@ export class BatchRecorder {
     this.#selected = new Set(plan.thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }
 
-  record(batch: ChildBatch & { readonly tallies: readonly Tally[] }, interval: number, atMs: number): void {
+  record(batch: ChildBatch & { readonly tallies: readonly Tally[] }, interval: number, atMs: number): number {
     const { series } = this.#arena;
+    let shortestMs = Number.POSITIVE_INFINITY;
     for (const tally of batch.tallies) {
       const recordOne = this.#recorderOf(tally, interval, atMs);
       for (const [value, count] of Object.entries(tally.values)) for (let i = 0; i < count; i++) recordOne(+value);
+      if (tally.key[0] === "sample") for (const ms of Object.keys(tally.values)) shortestMs = Math.min(shortestMs, +ms);
     }
     for (const [name, waitedMs] of batch.waiting ?? [])
       Silences.of(series)
@@ -88,6 +91,7 @@ export class BatchRecorder {
       this.#announced.add(scenario);
       series.set(this.#slot(GROUP_START, "gauge", scenario), startMs, atMs);
     }
+    return shortestMs;
   }
 
   #recorderOf(tally: Tally, interval: number, atMs: number): (value: number) => void {
@@ -135,12 +139,18 @@ export class BatchRecorder {
     const [, scenario, name, method, code, error, failure] = key;
     const { series } = this.#arena;
     const status = /^\d{1,3}$/.test(code) ? code : "0";
-    const fixed = { protocol: "http", status, expected_response: String(error === null) };
-    const slot = this.#slot(REQUESTS, "requests", scenario, fixed, { name, method });
-    series.traffic(slot, Math.max(0, sent), Math.max(0, received));
     // Non-HTTP samplers report their own errors with code 500, which must not count as a status from the target.
     const isOwnCode = method === "" && sent + received <= 0 && /^\d+$/.test(code);
     const ownKind = isOwnCode ? "other" : (KINDS.find(([, pattern]) => pattern.test(code))?.[0] ?? "other");
+    const isTimed = error === null || !isConnectionError(ownKind);
+    const fixed = {
+      protocol: "http",
+      status,
+      expected_response: String(error === null),
+      ...(!isTimed && { [UNTIMED.name]: UNTIMED.value }),
+    };
+    const slot = this.#slot(REQUESTS, "requests", scenario, fixed, { name, method });
+    series.traffic(slot, Math.max(0, sent), Math.max(0, received));
     // Assertions also fail when there was no response. In that case, report the connection error instead.
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
@@ -151,7 +161,7 @@ export class BatchRecorder {
       this.#arena.requestEnded(interval, failed !== null);
       series.warmUp?.requestTook(ms);
       series.request(slot, 0, 0);
-      series.timings(slot, ms, ms, -1);
+      series.timings(slot, ms, ms, -1, isTimed);
       if (failed !== null) series.failure(failed);
       series.warmUp?.requestTook(0);
     };

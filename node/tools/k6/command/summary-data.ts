@@ -5,7 +5,7 @@ import { sum } from "../../../core/aggregation/sums.ts";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend, withoutCalls } from "../../../summary/metrics.ts";
-import { asWholeRun } from "../../../summary/warm-up.ts";
+import { asWholeRun, countedSecondsOf } from "../../../summary/warm-up.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
 export interface K6Metric {
@@ -66,7 +66,7 @@ export function summaryData(judged: Summary, context: SummaryContext): K6Summary
   return {
     root_group: rootGroup(summary),
     options: { summaryTrendStats, summaryTimeUnit: typeof unit === "string" ? unit : "", noColor },
-    state: { isStdOutTTY, isStdErrTTY, testRunDurationMs: summary.durationSeconds * 1000 },
+    state: { isStdOutTTY, isStdErrTTY, testRunDurationMs: countedSecondsOf(summary) * 1000 },
     metrics: metricsOf(summary, summaryTrendStats, context),
     ...(setupData !== null && { setup_data: JSON.parse(setupData) }),
   };
@@ -74,7 +74,8 @@ export function summaryData(judged: Summary, context: SummaryContext): K6Summary
 
 /** Returns k6's built-in metrics that our summary stores in other fields than `metrics`. */
 function totalsOf(summary: Summary): Record<string, Metric> {
-  const { requests, iterations, checks, script, durationSeconds: seconds } = summary;
+  const { requests, iterations, checks, script } = summary;
+  const seconds = countedSecondsOf(summary);
   const counter = (count: number): Metric => ({
     type: "counter",
     count,

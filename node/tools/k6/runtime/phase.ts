@@ -5,6 +5,7 @@ import { withMarkedSecrets } from "../../../engine/recording/concealed.ts";
 import type { Phase, PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
+import { PHASE_TIME } from "../../../metrics/series/series.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../plan/phase-limits.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
@@ -31,7 +32,11 @@ export async function runScriptPhase(
     const script = scriptOf(plan, context.resources);
     const name = phase === "renew" && plan.script!.options["hasRenew"] !== true ? "setup" : phase;
     const data = name === "setup" ? undefined : script.setupData();
-    const outcome = await callOnce(script, new Scope(script, plan, context, null, name), name, data, stop);
+    const { series } = context.arena;
+    const outcome = await callOnce(script, new Scope(script, plan, context, null, name), name, data, stop, (tookMs) => {
+      // A renewal runs beside the load, so it does not make the run longer.
+      if (phase !== "renew") series.add(series.intern({ metric: PHASE_TIME, tags: [] }, "counter"), tookMs);
+    });
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
     const json = phase === "teardown" ? null : fitted(jsonOf(outcome.result, name, script));
@@ -70,6 +75,7 @@ async function callOnce(
   name: string,
   argument: unknown,
   stop?: AbortSignal,
+  onReturn?: (tookMs: number) => void,
 ): Promise<Outcome> {
   const vu = new Vu(script, 0, BUILTINS);
   stop?.addEventListener("abort", () => vu.halt({ kind: "threw", text: `${name} was stopped` }));
@@ -77,8 +83,10 @@ async function callOnce(
   if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
   vu.activate(scope, new Session(scope.context, 0));
   // Begin a dummy iteration, because the session can report a refused request only during one. It is never counted.
-  vu.session?.begin(null, monotonicMs());
+  const startMs = monotonicMs();
+  vu.session?.begin(null, startMs);
   const outcome = await outcomeOf((listener) => vu.run(name, argument, GROUPS[name] ?? "", listener));
+  onReturn?.(monotonicMs() - startMs);
   vu.session?.abortCalls();
   vu.connections?.close();
   script.packages?.close();

@@ -5,7 +5,7 @@ import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { exitCode } from "../../../summary/judging/findings.ts";
-import { hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
+import { countedSecondsOf, hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
 import { Letters } from "./letters.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
 
@@ -83,14 +83,14 @@ export class Reporter {
   }
 
   #report(summary: Summary): void {
-    const { locust, startedAt, durationSeconds, state, series, current } = summary;
+    const { locust, startedAt, state, series, current } = summary;
     if (locust === undefined || startedAt === null) return;
     const users = series.map(({ vus = 0 }) => Math.round(vus));
     this.#main.send({
       type: "report",
       ...locust,
       startedAt: Date.parse(startedAt) / 1000,
-      durationSeconds,
+      durationSeconds: countedSecondsOf(summary),
       isCleanAfterWarmUp: isCleanAfterWarmUp(summary),
       isRunning: state === "running",
       users: Math.round(current?.vus ?? users.at(-1) ?? 0),

@@ -6,6 +6,7 @@ import { UrlNames } from "../../../engine/recording/url-names.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
+import { isConnectionError } from "../../../metrics/results.ts";
 import { ENDPOINT, endpointOf, MAX_URL_SERIES, selectedTags } from "../../../metrics/series/endpoints.ts";
 import {
   FAILURES,
@@ -14,6 +15,7 @@ import {
   REFUSED_HOSTS,
   REQUESTS,
   type SeriesType,
+  UNTIMED,
 } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { LOCUST_SCENARIO } from "../plan/ramp.ts";
@@ -67,13 +69,15 @@ export class BatchRecorder {
     this.#selected = new Set(thresholds.flatMap(({ tags }) => selectedTags(tags).map((tag) => tag.join("="))));
   }
 
-  record(batch: Batch, interval: number, atMs: number): void {
+  record(batch: Batch, interval: number, atMs: number): number {
     const arena = this.#arena;
     const { series } = arena;
     for (let i = 0; i < batch.started; i++) arena.started(0, interval, null);
     for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
     for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
-    for (const entry of batch.requests) this.#requests(entry, interval, this.#resetAfter === null);
+    let shortestMs = Number.POSITIVE_INFINITY;
+    for (const entry of batch.requests)
+      shortestMs = Math.min(shortestMs, this.#requests(entry, interval, this.#resetAfter === null));
     this.#watch(batch, atMs);
     for (const [origin, name, isFailed, timesMs] of this.#resetAfter === null ? batch.instances : []) {
       const record = this.#instances.recorderOf(origin, name, isFailed, interval);
@@ -96,27 +100,38 @@ export class BatchRecorder {
     // The gauge above has only the latest value of all processes, which may be another's 0.
     if (batch.exitCode && batch.isLast) set("locust_failing_code", batch.exitCode);
     if (batch.hasUnhandled) set("locust_unhandled", 1);
+    return shortestMs;
   }
 
-  #requests(entry: Batch["requests"][number], interval: number, isCounted: boolean): void {
+  /** Returns the shortest duration of those that are counted. */
+  #requests(entry: Batch["requests"][number], interval: number, isCounted: boolean): number {
     const [method, name, code, error, bytes, timesMs, isUnnamed = false] = entry;
     const arena = this.#arena;
     const times = floatsOf(timesMs);
     for (let i = 0; i < times.length; i++) arena.requestEnded(interval, error !== null);
-    if (!isCounted) return;
+    let shortestMs = Number.POSITIVE_INFINITY;
+    if (!isCounted) return shortestMs;
     const status = String(code);
     const texts: Record<string, string> = { method, ...(isUnnamed ? this.#tagsOfUrl(name, times.length) : { name }) };
-    const fixed = { protocol: "http", status, expected_response: String(error === null) };
+    const isTimed = error === null || code > 0 || !isConnectionError(kindOf(error));
+    const fixed = {
+      protocol: "http",
+      status,
+      expected_response: String(error === null),
+      ...(!isTimed && { [UNTIMED.name]: UNTIMED.value }),
+    };
     const slot = this.#slot(REQUESTS, "requests", fixed, texts);
     arena.series.traffic(slot, 0, Number.isFinite(bytes) ? Math.max(0, Math.round(bytes)) : 0);
     const failure = error === null ? null : this.#failureSlot(error, status, method, texts["name"]!);
     for (const ms of times) {
       arena.series.warmUp?.requestTook(Number.isFinite(ms) ? ms : 0);
       arena.series.request(slot, 0, 0);
-      if (Number.isFinite(ms)) arena.series.timings(slot, ms, ms, -1);
+      if (Number.isFinite(ms)) arena.series.timings(slot, ms, ms, -1, isTimed);
+      shortestMs = Math.min(shortestMs, ms || 0);
       if (failure !== null) arena.series.failure(failure);
     }
     arena.series.warmUp?.requestTook(0);
+    return shortestMs;
   }
 
   #watch({ requests, waiting = [] }: Batch, atMs: number): void {

@@ -5,7 +5,7 @@ import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { PHASES } from "../../../../metrics/results.ts";
 import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
-import { INTERNAL_PREFIX, OTHER, REQUESTS } from "../../../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, OTHER, REQUESTS, UNTIMED } from "../../../../metrics/series/series.ts";
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../protocols/contract/driver.ts";
 import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
 import { receivingMsOf } from "../../../../timing/receive-times.ts";
@@ -30,6 +30,9 @@ const STANDARD_METHODS = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE
 /** Go, and so k6, repeats a request with one of these methods or headers if the target closes a kept connection. */
 const IDEMPOTENCY_KEYS = ["Idempotency-Key", "X-Idempotency-Key"];
 const RESENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
+
+/** This stands for the status 0 of a request that gets the tag `UNTIMED`, so that its series is cached apart. */
+const NOT_TIMED = -1;
 
 export function protoOf(exchange: Exchange): string {
   return exchange.statusLine?.().split(" ", 1)[0] ?? "";
@@ -137,8 +140,10 @@ export class ScriptOperation extends Operation {
       return false;
     }
     if (exchange.error === "generator") return super.record(request, exchange, intendedMs);
-    const status = failure === null ? exchange.status : 0;
-    const isFailed = this.#isUnexpected(status);
+    // k6 gives a timeout while connecting the duration 0.
+    const isTimed = exchange.error === null || (exchange.error === "timeout" && writtenMs > 0);
+    const status = failure === null ? exchange.status : isTimed ? 0 : NOT_TIMED;
+    const isFailed = this.#isUnexpected(Math.max(0, status));
     const slot = this.#slotOf(status, isFailed, exchange, failure);
     arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
     arena.requestEnded(intervalOf(endMs), isFailed);
@@ -152,7 +157,13 @@ export class ScriptOperation extends Operation {
       arena.phases(this.context.scenario, setup && { ...setup, blockedMs: blockedMsOf(setup) }, sendingMs, receivingMs);
     if (this.#selectedPhases.length > 0)
       this.#recordSelectedPhases(this.#setOf(status, isFailed, exchange, failure), setup, sendingMs, receivingMs);
-    arena.series.timings(slot, durationMs, endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs), waitingMs);
+    arena.series.timings(
+      slot,
+      durationMs,
+      endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs),
+      waitingMs,
+      isTimed,
+    );
     return isFailed;
   }
 
@@ -160,11 +171,11 @@ export class ScriptOperation extends Operation {
   recordUnsendable(failure: Failure, nowMs: number): void {
     const { arena, intervalOf, observer } = this.context;
     const isFailed = this.#isUnexpected(0);
-    const slot = this.#slotOf(0, isFailed, null, failure);
+    const slot = this.#slotOf(NOT_TIMED, isFailed, null, failure);
     arena.series.request(slot, 0, 0);
-    arena.series.timings(slot, 0, 0, 0);
+    arena.series.timings(slot, 0, 0, 0, false);
     if (this.#selectedPhases.length > 0)
-      this.#recordSelectedPhases(this.#setOf(0, isFailed, null, failure), null, 0, 0);
+      this.#recordSelectedPhases(this.#setOf(NOT_TIMED, isFailed, null, failure), null, 0, 0);
     arena.requestEnded(intervalOf(nowMs), isFailed);
     if (isFailed) this.failures.unsent("other", `not sent: ${failure.message}`);
     observer?.onUnsent(this, "other", failure.message);
@@ -224,6 +235,7 @@ export class ScriptOperation extends Operation {
 
   #tagsOf(status: number, isFailed: boolean): TagSet["tags"] {
     const verdict = this.expected === null ? {} : { expected_response: String(!isFailed) };
-    return [...this.tags, ...reservedTags({ status: String(status), ...verdict })];
+    const tags = [...this.tags, ...reservedTags({ status: String(Math.max(0, status)), ...verdict })];
+    return status === NOT_TIMED ? [...tags, UNTIMED] : tags;
   }
 }
