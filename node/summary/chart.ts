@@ -55,6 +55,8 @@ const FULL = 100;
 const MAX_VALUE_TICKS = 4;
 /** The number of time labels, or of event labels, that fit side by side on a phone. */
 const MAX_LABELS = 5;
+/** A label that is centred further to the right would be cut off on a phone. */
+const LAST_CENTRED = 90;
 
 /** Draws the chart. Hovering over a point shows its values in a tooltip. */
 export function lineChart(chart: ChartProps): Markup {
@@ -90,7 +92,9 @@ export function lineChart(chart: ChartProps): Markup {
     ...marks.flatMap(({ atS, label, colour }) => {
       if (x(atS) < takenUntil) return [];
       takenUntil = x(atS) + FULL / (MAX_LABELS - 1);
-      return [html`<text class="mark ${colour}" x="${x(atS)}%" y="-4">${label}</text>`];
+      return [
+        html`<text class="mark ${colour}${x(atS) > LAST_CENTRED ? " end" : ""}" x="${x(atS)}%" y="-4">${label}</text>`,
+      ];
     }),
   ];
   const legend = lines.map((line) => html`<li><span class="swatch line ${classOf(line)}"></span>${line.name}</li>`);
@@ -98,6 +102,13 @@ export function lineChart(chart: ChartProps): Markup {
   return html`<section class="card chart"><h2>${title}</h2><svg role="img" aria-label="${name}">
 <svg viewBox="0 0 ${FULL} ${FULL}" preserveAspectRatio="none">${shapes}</svg>${labels}</svg>
 <ul class="key">${legend}</ul>${eventKey(element, chart)}</section>`;
+}
+
+/** Returns the indices of the values that have no neighbour, and so get a dot. */
+export function loneIndices(values: ArrayLike<number | null | undefined>): number[] {
+  return Array.from(values).flatMap((value, i) =>
+    value != null && values[i - 1] == null && values[i + 1] == null ? i : [],
+  );
 }
 
 /** Returns the legend of a chart's bands and marks, or an empty list if it has none. */
@@ -134,7 +145,9 @@ function shapesOf(
   const area = (part: number[]): string => `${through(part)}V${FULL}H${x(atS[part[0]!]!)}`;
   const path = (kind: string, pieces: string[]) =>
     html`<path class="${kind} ${classOf(line)}" d="${pieces.join("")}"/>`;
-  const dots = isOverTime && !line.isSparse ? [] : parts.flat().map((i) => through([i]));
+  // A point between two gaps has no line to be seen by.
+  const dotted = isOverTime && !line.isSparse ? parts.filter(({ length }) => length === 1) : parts;
+  const dots = dotted.flat().map((i) => through([i]));
   return [
     path("line", parts.map(through)),
     ...(line.isFilled ? [path("area", parts.map(area))] : []),

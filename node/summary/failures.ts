@@ -88,6 +88,11 @@ export function failedIterationCounts(counts: Summary["failedIterations"]): [why
   return all.filter(([, count]) => count > 0);
 }
 
+/** Counts what the list of failures has besides the failed requests, such as failed checks and exceptions. */
+export function otherFailuresOf({ failures = [], requests }: Summary): number {
+  return Math.max(0, failures.reduce((sum, { count }) => sum + count, 0) - requests.failed);
+}
+
 export function timesText(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }

@@ -38,6 +38,13 @@ export function endpointsOf({ steps, endpoints = steps }: Pick<Summary, "steps" 
   return ROWS.get(endpoints)!;
 }
 
+/** Leaves the origin out of the URLs in a name if the run has only that one, which every report names as its target. */
+export function rowName(name: string, { targets = [] }: Pick<Summary, "targets">): string {
+  if (targets.length !== 1) return name;
+  const words = name.split(" ");
+  return words.map((word) => (word.startsWith(`${targets[0]}/`) ? word.slice(targets[0]!.length) : word)).join(" ");
+}
+
 /** Selects the steps that failed most, the slowest and the busiest. */
 export function selectSteps(summary: Summary, limit: number): Selection<NamedStep> {
   return select(

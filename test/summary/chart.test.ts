@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lineChart } from "../../node/summary/chart.ts";
+import { lineChart, loneIndices } from "../../node/summary/chart.ts";
 
 /** Returns the SVG path of a chart with a single line. */
 function pathOf(values: readonly (number | null)[], atS = values.map((_, i) => i)): string {
@@ -62,4 +62,12 @@ test("a band covers its span, a point has a tooltip, and the labels of marks do 
   assert.match(text, /<rect class="band amber" x="50" width="50"/);
   assert.match(text, /<title>0:00: rate 5\/s<\/title>[^]*<title>1:40: rate 6\/s<\/title>/);
   assert.deepEqual([text.match(/<path class="mark/g).length, text.match(/at \d+/g)], [3, ["at 10", "at 60"]]);
+});
+
+test("a value between two gaps gets a dot, in the report and in the console", () => {
+  const values = [1, 2, null, 9, null, 3, 4, null, 5];
+  const atS = values.map((_, i) => i);
+  const { text } = lineChart({ title: "t", atS, lines: [{ name: "x", colour: "blue", values }], format: String });
+  assert.equal(/<path class="dots blue" d="([^"]*)"/.exec(text)[1], "M37.5 10h0M100 50h0");
+  assert.deepEqual(loneIndices(values), [3, 8]);
 });

@@ -183,12 +183,12 @@ test("every chart has a legend for its bands and marks, and a lost agent is mark
     warmUp: { seconds: 2, requests: 0, failed: 0, iterations: 0 },
   });
   const { atS, lines, marks } = timelineOf(summary).find(({ title }) => title.startsWith("Iterations"));
-  assert.deepEqual([atS[lines[0].values.lastIndexOf(3)], marks[0].atS], [5, 5.1]);
+  assert.deepEqual([atS[lines[0].values.lastIndexOf(3)], marks[0].atS], [5, 5]);
   const charts = summaryPage(summary).match(/<section class="card chart">[^]*?<\/section>/g);
   assert.equal(charts.length, 4);
   for (const chart of charts)
     assert.deepEqual(chart.split("key events")[1].match(/(?<=<\/span>)[^<]+/g), [
-      "1 agent lost at 0:05 (noticed at 0:07)",
+      "generator: agent lost from 0:05",
       "1 agent joined at 0:08, 2 agents joined at 0:09",
       "the warm-up, which the results leave out",
       "the load generator was close to its limit",

@@ -124,7 +124,7 @@ for (const [summary, code, line] of CASES)
     }
     assert.ok(markdown(summary).split("\n")[0].endsWith(`${word}: \`${headline}\``));
     // A page has the same headline, and gives each whole reason once.
-    const [, banner] = /<main>\n<div class="verdict \w+">(.*?)<\/div>/s.exec(summaryPage(summary));
+    const [, banner] = /<main>\n<div class="verdict \w+">(.*?)<dl class="facts">/s.exec(summaryPage(summary));
     const said = banner.replace("</p>", "\n").replace(/<.*?>/g, "").replaceAll("&lt;", "<").trim();
     assert.equal(said.split("\n")[0], line);
     for (const reason of outcome.reasons) assert.equal(said.split(reason).length, 2, reason);

@@ -25,7 +25,7 @@ import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
 import type { MessageSource } from "./messages.ts";
 import type { ObserveOptions, Observing } from "./observe.ts";
-import { type LogPage, logPrinter } from "./script-log.ts";
+import { type LogPage, logPrinter, RepeatedErrors } from "./script-log.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
 const POLL_MS = 1000;
@@ -280,10 +280,10 @@ async function untilEnded(
   let isStopping = false;
   let isStopped = false;
   const told = new Set<string>();
+  const note = (text: string): void => progress.note(text);
+  using errors = new RepeatedErrors(note);
   const printLogs =
-    source.logs === undefined
-      ? null
-      : logPrinter(source.logs, (text) => progress.note(text), source.showsDebug ?? false);
+    source.logs === undefined ? null : logPrinter(source.logs, note, source.showsDebug ?? false, errors);
   while (!interrupts.shouldExit) {
     const summary = await interrupts.unlessExiting(source.summary());
     if (summary === null) break;

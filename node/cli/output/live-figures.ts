@@ -7,7 +7,8 @@ import { clipped, MIN_WORD_COLUMNS } from "../../summary/columns.ts";
 import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
-import { mainOutage, outageBrief } from "../../summary/outages.ts";
+import { currentPeriod, periodBrief, periodLabel } from "../../summary/periods.ts";
+import { rowName } from "../../summary/selection.ts";
 import { isFailing, lacksData } from "../../summary/state.ts";
 import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
 
@@ -36,16 +37,16 @@ export function liveFigures(summary: Summary, shortfall: string | null): Figure[
   ];
 }
 
-/** Returns the outage that the progress names before all else. It stays after the target has come back. */
-export function outageFigure(summary: Summary): Figure | null {
-  const outage = mainOutage(summary);
-  return outage === undefined ? null : { text: outageBrief(outage, summary), tone: outage.ongoing ? "bad" : "warn" };
+/** Returns the period that is going on now, which the progress names before all else. */
+export function periodFigure(summary: Summary): Figure | null {
+  const period = currentPeriod(summary);
+  return period === undefined ? null : { text: periodBrief(period, summary), tone: "bad" };
 }
 
-/** Returns a text that changes when an outage begins or ends, and not while it only gets longer. */
-export function outageStatus(summary: Summary): string {
-  const { outages = [] } = summary;
-  return outages.length === 0 ? "" : `${outages.length} ${outages.some(({ ongoing }) => ongoing)}`;
+/** Returns a text that changes when a period begins or ends, and not while it only gets longer. */
+export function periodStatus(summary: Summary): string {
+  const period = currentPeriod(summary);
+  return period === undefined ? "" : periodLabel(period);
 }
 
 export function shortfallText(reason: string): string {
@@ -90,7 +91,7 @@ function failuresOf(summary: Summary): Figure[] {
   const [top] = summary.failures ?? [];
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
   const described = (failure: Failure, others = 0): string =>
-    `${liveName(causeOf(failure), MAX_CAUSE_COLUMNS)} (${liveName(failure.name)}${others > 0 ? ` and ${others} more` : ""})`;
+    `${liveName(causeOf(failure), MAX_CAUSE_COLUMNS)} (${liveName(rowName(failure.name, summary))}${others > 0 ? ` and ${others} more` : ""})`;
   if (failed === 0) return [{ text: `failures, most often ${described(top!)}`, tone: "bad" }];
   const own = mainRequestFailure(summary);
   const reason = own === undefined ? "" : `, most often ${described(own, own.endpoints - 1)}`;

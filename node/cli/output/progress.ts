@@ -11,7 +11,7 @@ import { changeText } from "../../summary/judging/warnings.ts";
 import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
-import { type Figure, liveFigures, liveName, outageFigure, outageStatus, shortfallText } from "./live-figures.ts";
+import { type Figure, liveFigures, liveName, periodFigure, periodStatus, shortfallText } from "./live-figures.ts";
 import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
@@ -69,17 +69,17 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
   return new BarProgress(bars, stream, lines, wantsColour(stream, io.env));
 }
 
-/** Wraps another tool's progress display, and prints as notes what that cannot show: outages, and why load is missing. */
+/** Wraps another tool's progress display, and prints as notes what that cannot show: what happens, and why load is missing. */
 export function withShortfallNotes(progress: Progress): Progress {
   const shortfall = new LiveShortfall();
   const said = new Set<string>();
-  let saidOutage = "";
+  let saidPeriod = "";
   return {
     update(summary) {
       progress.update(summary);
-      const outage = outageFigure(summary);
-      if (outage !== null && outageStatus(summary) !== saidOutage) progress.note(printable(outage.text));
-      saidOutage = outageStatus(summary);
+      const period = periodFigure(summary);
+      if (period !== null && periodStatus(summary) !== saidPeriod) progress.note(printable(period.text));
+      saidPeriod = periodStatus(summary);
       const reason = shortfall.reasonOf(summary);
       if (reason === null || said.has(reason)) return;
       said.add(reason);
@@ -128,9 +128,9 @@ class BarProgress implements Progress {
     }
     const elapsed = `${duration(Math.floor(summary.durationSeconds) * 1000)} elapsed`;
     const time: Figure = { text: [elapsed, ...remainingOf(summary)].join(", "), tone: "plain" };
-    const outage = outageFigure(summary);
+    const period = periodFigure(summary);
     const rows = [
-      outage === null ? [] : [outage],
+      period === null ? [] : [period],
       summary.state === "scheduled" ? [] : [time],
       ...liveFigures(summary, this.#shortfall.reasonOf(summary)),
     ].filter((row) => row.length > 0);
@@ -189,7 +189,7 @@ class LineProgress implements Progress {
     const nowMs = performance.now();
     const conditions = conditionsOf(summary);
     const shortfall = this.#shortfall.reasonOf(summary);
-    const status = [summary.state, ...conditions, shortfall, outageStatus(summary)].join();
+    const status = [summary.state, ...conditions, shortfall, periodStatus(summary)].join();
     if (status === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;
     this.#lastStatus = status;
@@ -199,8 +199,8 @@ class LineProgress implements Progress {
     );
     const state = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}`;
     const head = [state, ...remainingOf(summary), ...conditions].join(", ");
-    const outage = outageFigure(summary)?.text ?? [];
-    this.#stream.write(logLines(head, [outage, ...scenarioTexts(summary), ...figures].flat()));
+    const period = periodFigure(summary)?.text ?? [];
+    this.#stream.write(logLines(head, [period, ...scenarioTexts(summary), ...figures].flat()));
   }
 
   untilNextMs(): number {

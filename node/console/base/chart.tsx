@@ -3,7 +3,7 @@
 import { h, type VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { type ChartProps, eventKey, TIME_STEPS_S } from "../../summary/chart.ts";
+import { type ChartProps, eventKey, loneIndices, TIME_STEPS_S } from "../../summary/chart.ts";
 import { clock } from "../../summary/words.ts";
 
 const HEIGHT_PX = 200;
@@ -97,7 +97,12 @@ function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
         width: 2,
         value: valueIn(format),
         spanGaps: isSparse,
-        points: { show: (plot: uPlot) => isSparse || isOverRuns === true || plot.data[0].length < 3 },
+        points: {
+          show: true,
+          fill: colourOf(colour),
+          filter: (plot: uPlot, series: number) =>
+            isSparse || isOverRuns === true || plot.data[0].length < 3 ? null : loneIndices(plot.data[series]!),
+        },
         ...(isDashed ? { dash: [6, 5] } : {}),
         ...(isFilled ? { fill: `${colourOf(colour)}1c` } : {}),
       })),

@@ -1,16 +1,16 @@
 // Shows how a run differs from earlier ones, and which observed series changed with it.
 
 import type { VNode } from "preact";
-import type { Baseline, Change } from "../../core/summary-type.ts";
+import type { Baseline, Change, Summary } from "../../core/summary-type.ts";
 import { changeRow } from "../../summary/change-view.ts";
 import { MOVED_TITLE, movedCharts } from "../../summary/comparing/moved.ts";
+import { rowName } from "../../summary/selection.ts";
 import { heading } from "../../summary/words.ts";
 import { Chart } from "../base/chart.tsx";
 import { Badge } from "../base/parts.tsx";
 import { type Column, Table } from "../base/table.tsx";
 
 const COLUMNS: Column<Change>[] = [
-  { title: "Figure", kind: "wide", value: (one) => changeRow(one).figure },
   ...(["before", "after", "change", "noise"] as const).map((field): Column<Change> => ({
     title: heading(field),
     value: (one) => one[field],
@@ -24,10 +24,24 @@ const COLUMNS: Column<Change>[] = [
   },
 ];
 
-export function Changes({ changes = [], moved = [] }: Pick<Baseline, "changes" | "moved">): VNode {
+export function Changes({
+  changes = [],
+  moved = [],
+  targets = [],
+}: Pick<Baseline, "changes" | "moved"> & Pick<Summary, "targets">): VNode {
+  const figure: Column<Change> = {
+    title: "Figure",
+    kind: "wide",
+    value: (one) => rowName(changeRow(one).figure, { targets }),
+  };
   return (
     <>
-      <Table title="Changes" rows={changes} keyOf={(one) => one.metric + one.statistic} columns={COLUMNS} />
+      <Table
+        title="Changes"
+        rows={changes}
+        keyOf={(one) => one.metric + one.statistic}
+        columns={[figure, ...COLUMNS]}
+      />
       {moved.length > 0 && <h2>{MOVED_TITLE}</h2>}
       <div class="charts">
         {movedCharts(moved).map((chart) => (

@@ -5,22 +5,27 @@ import { useState } from "preact/hooks";
 import type { Summary } from "../../core/summary-type.ts";
 import { barChartsOf } from "../../summary/rendering/bars.ts";
 import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "../../summary/rendering/distribution.ts";
+import { LEADING_CHARTS } from "../../summary/rendering/notes.ts";
 import { timelineOf } from "../../summary/rendering/timeline.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { Chart } from "../base/chart.tsx";
 import { Empty } from "../base/parts.tsx";
 
-export function Charts({ summary }: { summary: Summary }): VNode {
-  const charts = timelineOf(summary);
+/** `account` is the text about the run, which follows the first charts. */
+export function Charts({ summary, account }: { summary: Summary; account: VNode }): VNode {
+  const charts = timelineOf(summary).map((chart) => <Chart key={chart.title} {...chart} />);
   if (charts.length === 0)
-    return <Empty>{hasEnded(summary) ? "This run sent no load." : "The charts begin with the first results."}</Empty>;
+    return (
+      <>
+        {account}
+        <Empty>{hasEnded(summary) ? "This run sent no load." : "The charts begin with the first results."}</Empty>
+      </>
+    );
   return (
     <>
-      <div class="charts">
-        {charts.map((chart) => (
-          <Chart key={chart.title} {...chart} />
-        ))}
-      </div>
+      <div class="charts">{charts.slice(0, LEADING_CHARTS)}</div>
+      {account}
+      <div class="charts">{charts.slice(LEADING_CHARTS)}</div>
       <p class="faint zoom-hint">Drag in a chart to zoom, and double-click to go back.</p>
       <Distribution summary={summary} />
       <div class="charts">

@@ -8,6 +8,7 @@ import { causeOf, sampleOf } from "../../summary/failures.ts";
 import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
 import { measuredText, metricTablesOf, trendValue } from "../../summary/metrics.ts";
+import { rowName } from "../../summary/selection.ts";
 import { hasEnded, isFailing, lacksData } from "../../summary/state.ts";
 import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
@@ -34,14 +35,20 @@ export function Failures({ summary }: { summary: Summary }): VNode {
       keyOf={({ name, kind, status, reason }) => JSON.stringify([name, kind, status, reason])}
       columns={[
         { title: "Count", value: ({ count }) => count },
-        { title: "Name", kind: "text", value: nameOf, cell: ({ name }) => <span class="name">{name}</span> },
+        {
+          title: "Name",
+          kind: "text",
+          value: nameOf,
+          cell: ({ name }) => <span class="name">{rowName(name, summary)}</span>,
+        },
         { title: "Reason and sample", kind: "wide", value: causeOf, cell: explained },
       ]}
     />
   );
 }
 
-export function Slowest({ summary: { slowest = [], traceLink } }: { summary: Summary }): VNode {
+export function Slowest({ summary }: { summary: Summary }): VNode {
+  const { slowest = [], traceLink } = summary;
   if (slowest.length === 0) return <Empty>No sampled request has had a response.</Empty>;
   return (
     <Table<SlowRequest>
@@ -49,7 +56,7 @@ export function Slowest({ summary: { slowest = [], traceLink } }: { summary: Sum
       rows={slowest}
       keyOf={(request) => JSON.stringify(request)}
       columns={[
-        NAME,
+        { ...NAME, value: ({ name }) => rowName(name, summary) },
         figures("Duration", ({ durationMs }) => durationMs, duration),
         { title: "Started", value: ({ atMs }) => atMs, cell: ({ atMs }) => new Date(atMs).toLocaleTimeString() },
         { title: "Agent", kind: "text", value: ({ agent }) => agent },

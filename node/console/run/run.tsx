@@ -1,21 +1,22 @@
 // Shows one run: its state, controls, key figures and warnings, and a tab for each kind of detail.
 
-import type { VNode } from "preact";
+import { h, type VNode } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import type { Status } from "../../common/console-api.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { causeOf } from "../../summary/failures.ts";
-import { warningText } from "../../summary/judging/findings.ts";
+import { causeOf, mainRequestFailure, otherFailuresOf } from "../../summary/failures.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { partTables } from "../../summary/judging/outliers.ts";
 import { bannerOf } from "../../summary/judging/verdict.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
-import { mainOutage, outageText } from "../../summary/outages.ts";
+import { currentPeriod, periodBrief } from "../../summary/periods.ts";
+import { drawHappenings, drawNotes } from "../../summary/rendering/notes.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
 import { selectZones } from "../../summary/rendering/zones.ts";
+import { rowName } from "../../summary/selection.ts";
 import { hasEnded, hasSequence, isFailing } from "../../summary/state.ts";
 import { clock, dateText, heading, number, sentence } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
@@ -48,20 +49,26 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const earlier = useEarlier(whole.current);
   useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
   if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
-  const failed = (summary.failures ?? []).reduce((sum, { count }) => sum + count, 0);
+  const account = (
+    <Account summary={summary} failuresLink={tab === "failures" ? null : linkTo("runs", run, "failures")} />
+  );
   const crossed = summary.thresholds.filter(isFailing).length;
   const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
   const parts = partTables(summary).flatMap(({ rows }) => rows);
   const uneven = parts.filter(({ finding }) => finding !== null).length;
-  const views: [name: string, view: VNode | undefined, alerts?: number][] = [
-    ["Charts", <Charts summary={summary} />],
+  const views: [name: string, view: VNode | undefined, alerts?: number | string][] = [
+    ["Charts", <Charts summary={summary} account={account} />],
     ["Statistics", <Statistics summary={whole.current!} earlier={earlier} isOlder={whole.current !== value} />],
     ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
-    ["Baseline", summary.baseline?.changes && <Changes {...summary.baseline} />, summary.baseline?.worse.length ?? 0],
+    [
+      "Baseline",
+      summary.baseline?.changes && <Changes {...summary.baseline} targets={summary.targets ?? []} />,
+      summary.baseline?.worse.length ?? 0,
+    ],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Instances", parts.length > 0 ? <Outliers summary={summary} /> : undefined, uneven],
-    ["Failures", <Failures summary={summary} />, failed],
+    ["Failures", <Failures summary={summary} />, failureCountText(summary)],
     ["Traces", summary.slowest && <Slowest summary={summary} />],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
@@ -74,19 +81,18 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     name,
     link: linkTo("runs", run, name.toLowerCase()),
     isCurrent: name === current,
-    alerts: alerts ? number(alerts) : null,
+    alerts: !alerts ? null : typeof alerts === "string" ? alerts : number(alerts),
   }));
   return (
     <>
       {hasEnded(summary) && <Verdict summary={summary} />}
-      {!hasEnded(summary) && <Outage summary={summary} />}
+      <CurrentPeriod summary={summary} />
       <div class="heading">
         <Title summary={summary} />
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
         {!status.readOnly && <Accept run={run} summary={summary} changed={refresh} />}
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}
       </div>
-      <Facts summary={summary} />
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
       <dl class="tiles">
@@ -94,37 +100,30 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
           <Tile key={tile.name} {...tile} />
         ))}
       </dl>
-      <Warnings summary={summary} failuresLink={current === "Failures" ? null : linkTo("runs", run, "failures")} />
       <Tabs label="Details of the run" tabs={tabs} />
       {view}
+      {current !== "Charts" && account}
     </>
   );
 }
 
 function Verdict({ summary }: { summary: Summary }): VNode {
-  const { word, tone, headline, reasons } = bannerOf(summary);
+  const { word, tone, headline } = bannerOf(summary);
   return (
     <div class={`verdict ${tone}`} role="status">
       <p>
         <strong>{word}</strong>: {headline}
       </p>
-      {reasons.length > 0 && (
-        <ul>
-          {reasons.map((text) => (
-            <li key={text}>{text}</li>
-          ))}
-        </ul>
-      )}
     </div>
   );
 }
 
-/** Stands where the verdict will, which then names the outage itself. */
-function Outage({ summary }: { summary: Summary }): VNode | null {
-  const outage = mainOutage(summary);
-  return outage === undefined ? null : (
-    <div class={`verdict ${outage.ongoing ? "bad" : "warn"}`} role="status">
-      <p>{sentence(outageText(outage, summary))}</p>
+/** Stands where the verdict will. A period that is over is only listed below the charts. */
+function CurrentPeriod({ summary }: { summary: Summary }): VNode | null {
+  const period = currentPeriod(summary);
+  return period === undefined ? null : (
+    <div class="verdict bad" role="status">
+      <p>{sentence(periodBrief(period, summary))}</p>
     </div>
   );
 }
@@ -169,23 +168,27 @@ function Facts({ summary }: { summary: Summary }): VNode {
   );
 }
 
-/** Shows the run's warnings, except for load changes, which the charts already mark, and the outage at the top. */
-function Warnings({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode | null {
-  const outage = hasEnded(summary) ? undefined : mainOutage(summary);
-  const shown = outage && outageText(outage, summary);
-  const warnings = bannerOf(summary).warnings.filter(({ topic, text }) => topic !== "load changed" && text !== shown);
-  const failure = failuresLink === null ? undefined : summary.failures?.[0];
-  if (warnings.length === 0 && failure === undefined) return null;
+/** Says in words how the run went, and what it tested. */
+function Account({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode {
+  const failure = failuresLink === null ? undefined : (mainRequestFailure(summary) ?? summary.failures?.[0]);
   return (
-    <ul class="notice problems warn">
-      {warnings.map((warning) => (
-        <li key={warningText(warning)}>{sentence(warningText(warning))}</li>
-      ))}
+    <>
+      {drawHappenings<VNode>(h, summary)}
+      {drawNotes<VNode>(h, summary, "load changed")}
       {failure !== undefined && (
-        <li>
-          Most failures: <a href={failuresLink!}>{causeOf(failure)}</a> at {failure.name}
-        </li>
+        <Notice tone="warn">
+          Most failures: <a href={failuresLink!}>{causeOf(failure)}</a> at {rowName(failure.name, summary)}
+        </Notice>
       )}
-    </ul>
+      <Facts summary={summary} />
+    </>
   );
+}
+
+/** Gives the same numbers as the tile of failures. */
+function failureCountText(summary: Summary): string {
+  return [summary.requests.failed, otherFailuresOf(summary)]
+    .filter((count) => count > 0)
+    .map(number)
+    .join(" + ");
 }

@@ -6,7 +6,7 @@ import type { Summary, Trend } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
 import { durationsOfRun, protocolOf, protocolsOf } from "../../summary/metrics.ts";
 import { currentOf } from "../../summary/rendering/timeline.ts";
-import { endpointsOf } from "../../summary/selection.ts";
+import { endpointsOf, rowName } from "../../summary/selection.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { measuredSeconds } from "../../summary/warm-up.ts";
 import { number } from "../../summary/words.ts";
@@ -86,7 +86,7 @@ export function Statistics(props: { summary: Summary; earlier: Summary | null; i
         total={total}
         keyOf={({ name }) => name}
         columns={[
-          { title: "Name", kind: "wide", value: ({ name }) => name },
+          { title: "Name", kind: "wide", value: ({ name }) => rowName(name, summary) },
           protocolsOf(summary).length > 1 && { title: "Type", kind: "text", value: ({ protocol }) => protocol },
           { title: "Requests", value: ({ requests }) => requests },
           { title: "Failures", value: ({ failed }) => failed, cell: failures },

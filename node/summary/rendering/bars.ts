@@ -4,7 +4,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { changeRow, medianChangeOf } from "../change-view.ts";
 import { duration } from "../format.ts";
 import { trendOf } from "../metrics.ts";
-import { endpointsOf } from "../selection.ts";
+import { endpointsOf, rowName } from "../selection.ts";
 
 /** As many as there are phases, so that the two charts are equally high. */
 const MAX_ENDPOINTS = 6;
@@ -44,8 +44,9 @@ export function barChartsOf(summary: Summary): { title: string; rows: BarRow[] }
 
 function endpointRows(summary: Summary): BarRow[] {
   const measured = Object.entries(endpointsOf(summary)).filter(([, step]) => step.duration.count > 0);
-  const rows = measured.map(([label, step]): BarRow => {
-    const one = medianChangeOf(summary, label);
+  const rows = measured.map(([name, step]): BarRow => {
+    const label = rowName(name, summary);
+    const one = medianChangeOf(summary, name);
     if (one === undefined) return { label, text: duration(step.duration.med), tone: "", sizes: [step.duration.med] };
     const { before, after, change, tone } = changeRow(one);
     return { label, text: `${before} → ${after} (${change})`, tone, sizes: [one.before, one.after] };

@@ -7,7 +7,7 @@ import { rounded, valueTicks } from "../chart.ts";
 import { duration, percent } from "../format.ts";
 import type { ElementMaker } from "../markup.ts";
 import { nounOf } from "../metrics.ts";
-import { endpointsOf } from "../selection.ts";
+import { endpointsOf, rowName } from "../selection.ts";
 import { counted, number } from "../words.ts";
 
 export const DISTRIBUTION_TITLE = "Distribution of response times";
@@ -49,7 +49,9 @@ export function distributionsOf(summary: Summary): { choices: Distribution[]; no
   const endpoints = rows.flatMap(([endpoint, step]): Distribution[] => {
     const { histogram } = step;
     const noun = nounOf({ steps: { step } });
-    return histogram === undefined ? [] : [{ ...step, histogram, noun, endpoint, label: printable(endpoint) }];
+    return histogram === undefined
+      ? []
+      : [{ ...step, histogram, noun, endpoint, label: printable(rowName(endpoint, summary)) }];
   });
   const note = `The list has the slowest, busiest and most failing ${endpoints.length} of ${counted(rows.length, "endpoint")}.`;
   return {

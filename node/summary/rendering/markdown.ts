@@ -23,9 +23,10 @@ import {
   successfulDurations,
   trendValue,
 } from "../metrics.ts";
-import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
+import { byGravity, rowName, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
 import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
+import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { subjectOf } from "./subject.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
@@ -46,6 +47,7 @@ export function markdown(summary: Summary): string {
     subject.map(([label, entries]) => `**${label}** ${entries.map(code).join(", ")}`).join(" · "),
     ...facts(summary),
     ...warnings(summary),
+    ...happenings(summary),
     ...thresholds(summary),
     ...changes(summary),
     ...zones(summary),
@@ -131,6 +133,17 @@ function facts(summary: Summary): string[] {
   ];
 }
 
+function happenings(summary: Summary): string[] {
+  const { shown, leftOut } = selectHappenings(summary, verdictOf(summary).headline, MAX_ROWS);
+  if (shown.length === 0) return [];
+  const rows = shown.map(({ side, text }) => [side, codeUpTo(text, MAX_FINDING_LENGTH)]);
+  return [
+    `### ${HAPPENED_TITLE}`,
+    table(["side", "period"], 2, rows),
+    ...(leftOut === 0 ? [] : [lesserPeriodsText(leftOut)]),
+  ];
+}
+
 /** The most serious warnings come last, so keep the end of the list if it is too long. */
 function warnings(summary: Summary): string[] {
   const lines = warningsOf(summary)
@@ -150,12 +163,13 @@ function thresholds(summary: Summary): string[] {
   ]);
 }
 
-function changes({ baseline }: Summary): string[] {
+function changes(summary: Summary): string[] {
+  const { baseline } = summary;
   const selection = selectChanges(baseline?.changes ?? [], MAX_ROWS);
   const moved = movedTexts(baseline?.moved).map((text) => `- ${code(text)}`);
   return [
     ...section("Against the baseline", CHANGE_COLUMNS, 1, selection, (one) =>
-      changeCells(one).with(0, code(figureName(one))),
+      changeCells(one).with(0, code(rowName(figureName(one), summary))),
     ),
     ...(moved.length === 0 ? [] : [`### ${MOVED_TITLE}`, moved.join("\n")]),
   ];
@@ -163,7 +177,7 @@ function changes({ baseline }: Summary): string[] {
 
 function failures(summary: Summary): string[] {
   return section("Failures", ["step", "cause", "count"], 2, selectFailures(summary, MAX_ROWS), (failure) => [
-    code(failure.name),
+    code(rowName(failure.name, summary)),
     code(causeOf(failure)),
     String(failure.count),
   ]);
@@ -197,7 +211,7 @@ function requests(summary: Summary): string[] {
     1,
     selectSteps(summary, MAX_ROWS),
     ([name, step]) => [
-      code(name),
+      code(rowName(name, summary)),
       String(step.requests),
       perSecond(step.requests, measuredSeconds(summary)),
       step.failed === 0 ? "-" : percent(step.failed / step.requests),

@@ -15,7 +15,7 @@ header{padding-block:.7rem}main{padding-bottom:2rem}p.bad,p.warn,span.good,span.
 .scrolls th{color:var(--faint);font-size:.8rem;white-space:normal}.scrolls :is(td,th):first-child{text-align:left;white-space:normal;overflow-wrap:anywhere;width:34%}
 .few :is(td,th):first-child{width:72%}.few td{white-space:normal}.card>p{padding:.6rem 1rem;border-top:1px solid var(--line);font-size:.8rem}
 .chart>svg{display:block;width:calc(100% - 80px);height:154px;margin:20px 0 30px 60px;font-size:12px;fill:var(--faint)}.chart svg{overflow:visible}
-.chart text{text-anchor:middle}.chart .value{text-anchor:end}text.mark{fill:var(--tone);font-size:11px;font-weight:600}
+.chart text{text-anchor:middle}.chart :is(.value,.end){text-anchor:end}text.mark{fill:var(--tone);font-size:11px;font-weight:600}
 .chart path{fill:none;stroke:var(--tone,var(--faint));stroke-width:2;stroke-linejoin:round;stroke-linecap:round;vector-effect:non-scaling-stroke}
 .chart .grid{stroke:var(--line);stroke-width:1}.chart path.mark{stroke-width:1}.chart .dots{stroke-width:6}path.dashed{stroke-dasharray:6 5}.chart .area{stroke:none;fill:var(--tone);opacity:.11}
 .chart rect{fill:var(--tone,var(--ink));opacity:0}.chart rect.band,.chart rect:hover{opacity:.16}

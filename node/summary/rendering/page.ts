@@ -8,7 +8,6 @@ import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges }
 import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "../failures.ts";
 import { bytes, duration, percent } from "../format.ts";
-import { warningText } from "../judging/findings.ts";
 import { explained, hintFor } from "../judging/hints.ts";
 import { outcomeOf } from "../judging/outcome.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
@@ -18,6 +17,7 @@ import { measuredText, metricTablesOf, nounOf, protocolOf, protocolsOf, trendVal
 import {
   byGravity,
   leftOutText,
+  rowName,
   select,
   selectCaptures,
   selectChecks,
@@ -27,9 +27,10 @@ import {
 } from "../selection.ts";
 import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
-import { heading, number, sentence } from "../words.ts";
+import { heading, number } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
 import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "./distribution.ts";
+import { drawHappenings, drawNotes, LEADING_CHARTS } from "./notes.ts";
 import { bad, badge, chartGrid, chartSection, foldedTable, good, pageOf, table } from "./page-parts.ts";
 import { factsOf } from "./subject.ts";
 import { tilesOf } from "./tiles.ts";
@@ -51,10 +52,15 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
   const limit = listsAll ? Number.POSITIVE_INFINITY : MAX_ROWS;
   const { text, tone } = outcomeOf(summary);
   const title = html`${summary.plan} ${badge(text, tone)}`;
+  const charts = timelineOf(summary);
   const sections = [
     head(summary, title),
+    chartGrid(charts.slice(0, LEADING_CHARTS)),
+    drawHappenings(element, summary),
+    drawNotes(element, summary),
     thresholds(summary),
-    chartGrid(timelineOf(summary)),
+    facts(summary),
+    chartGrid(charts.slice(LEADING_CHARTS)),
     distribution(summary),
     bars(summary),
     chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
@@ -73,35 +79,31 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
 }
 
 function head(summary: Summary, title: Markup): Markup {
-  const facts = factsOf(summary).map(
-    ([label, entries]) =>
-      html`<div><dt class="faint">${heading(label)}</dt>${entries.map((text) => html`<dd>${text}</dd>`)}</div>`,
-  );
   const tiles = tilesOf(summary).map(
     ({ name, value, note, tone = "" }) =>
       html`<div class="tile"><dt>${name}</dt><dd class="figure ${tone}">${value}</dd><dd class="faint">${note}</dd></div>`,
   );
   return html`${banner(summary)}
-<div class="heading"><h1>${title}</h1></div><dl class="facts">${facts}</dl>
-<dl class="tiles">${tiles}</dl>${notices(summary)}`;
+<div class="heading"><h1>${title}</h1></div><dl class="tiles">${tiles}</dl>`;
 }
-
-const list = (texts: readonly string[]): Markup[] => texts.map((text) => html`<li>${text}</li>`);
 
 function banner(summary: Summary): Markup {
-  const { word, tone, headline, reasons } = bannerOf(summary);
-  return html`<div class="verdict ${tone}"><p><strong>${word}</strong>: ${headline}</p>${reasons.length === 0 ? "" : html`<ul>${list(reasons)}</ul>`}</div>`;
+  const { word, tone, headline } = bannerOf(summary);
+  return html`<div class="verdict ${tone}"><p><strong>${word}</strong>: ${headline}</p></div>`;
 }
 
-function notices(summary: Summary): Markup[] {
-  const texts = bannerOf(summary).warnings.map((warning) => sentence(warningText(warning)));
-  return texts.length === 0 ? [] : [html`<ul class="notice problems warn">${list(texts)}</ul>`];
+function facts(summary: Summary): Markup {
+  const all = factsOf(summary).map(
+    ([label, entries]) =>
+      html`<div><dt class="faint">${heading(label)}</dt>${entries.map((text) => html`<dd>${text}</dd>`)}</div>`,
+  );
+  return html`<dl class="facts">${all}</dl>`;
 }
 
 /** Returns the sections of a comparison. Only one with a limit has a verdict. */
 export function comparisonSections(summary: Summary, hasLimit: boolean): Markup[] {
   return [
-    ...(hasLimit ? [banner(summary), ...notices(summary)] : []),
+    ...(hasLimit ? [banner(summary), ...drawNotes(element, summary)] : []),
     ...changes(summary, MAX_ROWS),
     ...chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
   ];
@@ -151,15 +153,15 @@ function bars(summary: Summary): Markup {
 
 const barOf = (percent: number): Markup => html`<span class="bar"><span style="width:${percent}%"></span></span>`;
 
-function changes({ baseline }: Summary, limit: number): Markup[] {
+function changes(summary: Summary, limit: number): Markup[] {
   return tableOf(
     "Against the baseline",
     "figure",
     CHANGE_COLUMNS,
-    selectChanges(baseline?.changes ?? [], limit),
+    selectChanges(summary.baseline?.changes ?? [], limit),
     (one) => {
-      const { verdict, tone } = changeRow(one);
-      return [...changeCells(one).slice(0, -1), badge(verdict, tone)];
+      const { figure, verdict, tone } = changeRow(one);
+      return [rowName(figure, summary), ...changeCells(one).slice(1, -1), badge(verdict, tone)];
     },
   );
 }
@@ -227,14 +229,14 @@ function failures(summary: Summary, limit: number): Markup[] {
         ...(given.has(hint) ? [] : [html`<p class="faint">${hint!}</p>`]),
       ];
       given.add(hint);
-      return [html`${failure.name}: ${bad(causeOf(failure))}${notes}`, number(failure.count)];
+      return [html`${rowName(failure.name, summary)}: ${bad(causeOf(failure))}${notes}`, number(failure.count)];
     },
   );
 }
 
 function slowest(summary: Summary): Markup[] {
   const rows = (summary.slowest ?? []).map(({ name, durationMs, agent, traceId }) => [
-    html`${name}<p>${trace(summary, traceId)}</p>`,
+    html`${rowName(name, summary)}<p>${trace(summary, traceId)}</p>`,
     agent,
     duration(durationMs),
   ]);
@@ -264,7 +266,7 @@ function endpoints(summary: Summary, limit: number): Markup[] {
   const rowOf = ([name, step]: [string, Summary["steps"][string]]): (string | Markup)[] => {
     const { requests, failed, duration: trend, latency } = step;
     return [
-      name,
+      rowName(name, summary),
       ...(hasProtocol ? [protocolOf(step)] : []),
       number(requests),
       failed === 0 ? "–" : bad(`${number(failed)} (${percent(failed / requests)})`),

@@ -11,6 +11,7 @@ import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { aggregatorOf, measuredText, protocolOf, protocolsOf } from "../metrics.ts";
 import {
   byGravity,
+  rowName,
   select,
   selectCaptures,
   endpointsOf,
@@ -20,6 +21,7 @@ import {
   selectSteps,
 } from "../selection.ts";
 import { hasEnded, isFailing, lacksData } from "../state.ts";
+import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
@@ -47,6 +49,17 @@ export function markedThresholds(
   return { shown: marked, leftOut };
 }
 
+export function happenedLines(untrusted: Summary, style: Style, headline = ""): string[] {
+  const { shown, leftOut } = selectHappenings(untrusted, headline, style.limit);
+  if (shown.length === 0) return [];
+  const width = Math.max(...shown.map(({ side }) => side.length));
+  const lines = shown.flatMap(({ side, text }) =>
+    wrapped(`    ${style.warn(side.padEnd(width))}  ${printable(text)}`, style.columns, width + 6),
+  );
+  const rest = leftOut === 0 ? [] : [`    ${style.faint(lesserPeriodsText(leftOut))}`];
+  return [`  ${style.strong(HAPPENED_TITLE)}`, ...lines, ...rest];
+}
+
 /** Returns a table with a row for each step. A run with one step gets no table, because it would repeat the totals. */
 export function stepLines(summary: Summary, style: Style): string[] {
   const listed = Number.isFinite(style.limit) ? summary : { ...summary, endpoints: summary.steps };
@@ -61,7 +74,7 @@ export function stepLines(summary: Summary, style: Style): string[] {
     step.failed === 0 ? "-" : style.bad(percent(step.failed / step.requests)),
     ...statistics.map((name) => (step.duration.count === 0 ? "-" : duration(step.duration[name]))),
   ]);
-  const names = selection.shown.map(([name]) => style.name(name));
+  const names = selection.shown.map(([name]) => style.name(rowName(name, summary)));
   return [...tableLines("STEPS", head, names, rows, style), ...leftOutLines(selection, "step", style)];
 }
 
@@ -138,7 +151,7 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
     return hint;
   };
   const steps = [...Map.groupBy(selection.shown, ({ name }) => name)].flatMap(([name, failures]) => [
-    `    ${style.name(printable(name))}`,
+    `    ${style.name(printable(rowName(name, untrusted)))}`,
     ...failures.flatMap((failure) => {
       const [sample, hint] = [sampleOf(failure), newHint(failure)];
       return [
@@ -159,7 +172,7 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
 export function slowestLines(untrusted: Summary, style: Style): string[] {
   if (untrusted.slowest === undefined) return [];
   const lines = untrusted.slowest.flatMap(({ name, durationMs, agent, traceId }) => [
-    `    ${duration(durationMs).padEnd(8)} ${style.name(printable(name))}  ${style.faint(`from ${printable(agent)}`)}`,
+    `    ${duration(durationMs).padEnd(8)} ${style.name(printable(rowName(name, untrusted)))}  ${style.faint(`from ${printable(agent)}`)}`,
     `      ${traceText(untrusted, traceId, style)}`,
   ]);
   const heading = `  ${style.strong("█ SLOWEST SAMPLED REQUESTS")}`;

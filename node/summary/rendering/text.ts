@@ -38,6 +38,7 @@ import {
   captureLines,
   checkLines,
   failureLines,
+  happenedLines,
   markedThresholds,
   partLines,
   slowestLines,
@@ -78,6 +79,7 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
       ...leftOutLines(listed, "reason", style),
       ...unevenLines(untrusted, style),
     ],
+    happenedLines(untrusted, style, headline),
     movedLines(summary.baseline?.moved).map((text) => `  ${text}`),
     ...(mode === "full" ? fullSections : compactSections)(summary, style, untrusted),
     warnings,
@@ -97,7 +99,7 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
+/** Returns what another tool's summary lacks: who changed the run, its cost, timeline, instances, agents, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
   const facts = subjectOf(untrusted).filter(([label]) =>
@@ -110,6 +112,7 @@ export function supplementText(untrusted: Summary, { colour = false, listsAll = 
   return textOf(
     [
       subject(facts, style),
+      happenedLines(untrusted, style),
       [...unevenLines(untrusted, style), ...notes.map((text) => style.warn(`  ! ${printable(text)}`))],
       ...partLines(untrusted, style),
       zoneLines(untrusted, style),

@@ -3,6 +3,7 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../agents.ts";
+import { otherFailuresOf } from "../failures.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
 import { durationsOfRun, nounOf, successfulDurations } from "../metrics.ts";
@@ -28,6 +29,7 @@ export function tilesOf(summary: Summary): Tile[] {
   const points = completePoints(summary);
   const last = points.at(-1);
   const trend = durationsOfRun(summary);
+  const others = otherFailuresOf(summary);
   const overall = trend?.count ? trend : null;
   const mean = (count: number) => (durationSeconds === 0 ? null : count / durationSeconds);
   const planned = isLive ? currentOf(summary, "target") : mean(iterations.scheduled);
@@ -54,7 +56,7 @@ export function tilesOf(summary: Summary): Tile[] {
     {
       name: "Failures",
       value: requests.total === 0 ? "–" : percent(requests.failed / requests.total),
-      note: counted(requests.failed, nounOf(summary)),
+      note: counted(requests.failed, nounOf(summary)) + (others === 0 ? "" : ` + ${counted(others, "other failure")}`),
       tone: requests.failed > 0 ? "bad" : "",
     },
     {

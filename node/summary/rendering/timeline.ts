@@ -1,13 +1,14 @@
 // Derives the current figures and the charts of the console and the HTML report from a run's time series.
 
-import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import type { Period, SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, firstNames, trim } from "../format.ts";
 import { nounOf } from "../metrics.ts";
-import { outageText } from "../outages.ts";
+import { periodLabel, periodsOf } from "../periods.ts";
 import { hasEnded } from "../state.ts";
 import { clock, counted, number } from "../words.ts";
+import { SIDES } from "./happened.ts";
 
 /** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
@@ -70,43 +71,37 @@ function changeMarks({ changes = [] }: Summary): Mark[] {
   return withOneText(marks);
 }
 
-function memberMarks({ series, unreported = [] }: Summary): Mark[] {
-  const widthS = intervalS(series.map(({ t }) => t));
-  // The series counts a lost agent when the swarm removes it, but its load is missing from its last report on.
-  const lastReportS = (t: number): number | undefined =>
-    unreported
-      .filter(
-        ({ afterSeconds, maxSeconds }) =>
-          afterSeconds > 0 && Math.floor((afterSeconds + maxSeconds - t) / widthS + 1e-9) === 0,
-      )
-      .map(({ afterSeconds }) => afterSeconds)
-      .sort((a, b) => a - b)[0];
+/** A lost agent needs a mark only if the timeline has no period for it, as in the summaries of early releases. */
+function memberMarks(summary: Summary): Mark[] {
+  const isShaded = periodsOf(summary).some(({ kind }) => kind === "agent_lost");
   const kinds = [
     ["lost", "−", "red"],
     ["left", "−", "faint"],
     ["joined", "+", "green"],
   ] as const;
-  return kinds.flatMap(([verb, sign, colour]) => {
-    const marks = series.flatMap(({ t, [verb]: count = 0 }): Mark[] => {
-      if (count === 0) return [];
-      const atS = (verb === "lost" ? lastReportS(t) : undefined) ?? t;
-      const removed = atS < t ? ` (noticed at ${clock(t)})` : "";
+  return kinds.slice(isShaded ? 1 : 0).flatMap(([verb, sign, colour]) => {
+    const marks = summary.series.flatMap(({ t, [verb]: count = 0 }): Mark[] => {
       const agents = counted(count, "agent");
-      return [{ atS, label: sign + agents, text: `${agents} ${verb} at ${clock(atS)}${removed}`, colour }];
+      return count === 0 ? [] : [{ atS: t, label: sign + agents, text: `${agents} ${verb} at ${clock(t)}`, colour }];
     });
     return withOneText(marks);
   });
 }
 
-function outageBands(summary: Summary): Band[] {
-  const { outages = [] } = summary;
-  const ofMany = `the target did not answer some or all requests, ${outages.length} times`;
-  return outages.map((outage) => ({
-    fromS: outage.atSeconds,
-    toS: outage.atSeconds + outage.seconds,
-    text: outages.length > MAX_LISTED ? ofMany : outageText(outage, summary),
-    colour: "purple",
-  }));
+/** Each period is shaded and labelled at its start. Those of one kind share an entry in the legend, which names their side. */
+function periodBands(summary: Summary): (Band & Mark)[] {
+  const nameOf = (period: Period): string => `${SIDES[period.side].name}: ${periodLabel(period)}`;
+  return [...Map.groupBy(periodsOf(summary), nameOf)].flatMap(([name, periods]) => {
+    const starts = periods.map(({ atSeconds }) => clock(Math.round(atSeconds)));
+    return periods.map((period) => ({
+      atS: period.atSeconds,
+      fromS: period.atSeconds,
+      toS: period.atSeconds + period.seconds,
+      label: periodLabel(period),
+      text: `${name} from ${firstNames(starts, MAX_LISTED)}`,
+      colour: SIDES[period.side].colour,
+    }));
+  });
 }
 
 const GENERATOR_BANDS = {
@@ -114,7 +109,7 @@ const GENERATOR_BANDS = {
   strained: { text: "the load generator was close to its limit", colour: "amber" },
 } as const;
 
-/** Requests that wait fill the generator, so an outage is shaded only as the target's. */
+/** Shades what a summary before 0.10 has stored about its generator. Requests that wait fill it, so outages are left out. */
 function generatorBands(points: readonly SeriesPoint[], endsS: readonly number[], outages: readonly Band[]): Band[] {
   const bands: Band[] = [];
   for (const [i, { t, generator = "ok" }] of points.entries()) {
@@ -144,12 +139,12 @@ export function timelineOf(summary: Summary): ChartProps[] {
   const points = completePoints(summary);
   if (points.length === 0) return [];
   const atS = endsOf(summary, points);
-  const outages = outageBands(summary);
-  const starts = outages.map(({ fromS, text, colour }): Mark => ({ atS: fromS, label: "no answer", text, colour }));
+  const periods = periodBands(summary);
+  const stored = summary.timeline === undefined ? generatorBands(points, atS, periods) : [];
   const axis = {
     atS,
-    marks: [...starts, ...changeMarks(summary), ...memberMarks(summary)].sort((a, b) => a.atS - b.atS),
-    bands: [...warmUpBands(summary), ...outages, ...generatorBands(points, atS, outages)],
+    marks: [...periods, ...changeMarks(summary), ...memberMarks(summary)].sort((a, b) => a.atS - b.atS),
+    bands: [...warmUpBands(summary), ...periods, ...stored],
   };
   return chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis }));
 }

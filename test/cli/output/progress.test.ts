@@ -207,7 +207,7 @@ it("the reason is that of the last seconds, not that of most drops in the run", 
   assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\nrunning .*all VUs are busy/s);
 });
 
-it("an outage comes first in every display, stays after its end, and brings no advice to raise maxVUs", async () => {
+it("an outage comes first in every display, but only while it lasts, and brings no advice to raise maxVUs", async () => {
   const outage = { atSeconds: 0, seconds: 4, total: true };
   const during = { ...running([100, 0, 0, 0], { max_vus: 300 }), outages: [{ ...outage, ongoing: true }] };
   const { io, progress } = await terminal(24);
@@ -217,13 +217,11 @@ it("an outage comes first in every display, stays after its end, and brings no a
   for (const display of [progress, await startProgress(plain.stdout, plain), silent])
     for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
   progress.stop();
-  const [going, over] = ["has not answered", "did not answer"].map(
-    (verb) => `the target ${verb} for 4s, starting at 0s`,
-  );
+  const going = "the target has not answered for 4s, starting at 0s";
   const firstFigures = plain.stdout.text.match(/^running .*/gm).map((line) => /  ([^;]*)/.exec(line)[1]);
-  assert.deepEqual(firstFigures, [going, over]);
-  assert.equal(seen(io.stdout.text)[1], `  ${over}`);
-  assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped", over]);
+  assert.deepEqual(firstFigures, [going, "browse: 44890 iterations"]);
+  assert.doesNotMatch(seen(io.stdout.text).join("\n"), /not answer/);
+  assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped"]);
 });
 
 it("no line of a log has over 160 characters, and every problem is named with its figures", async () => {
