@@ -214,12 +214,12 @@ test("short waits for a core cast doubt on a small rise, but not on a large one 
     return summary;
   };
   const resultOf = (ms, level) => judge(waiting(ms, level), [waiting(0.2, 0.03)], 10).result;
-  assert.deepEqual([resultOf(1, 0.08), resultOf(1, 1), resultOf(0.2, 0.08)], ["incomplete", "failed", "failed"]);
+  assert.deepEqual([resultOf(7, 0.08), resultOf(7, 1), resultOf(1, 0.08)], ["incomplete", "failed", "failed"]);
   const remote = (summary) => ({ ...summary, targets: ["http://shop.test"] });
-  assert.equal(judge(remote(waiting(1, 0.08)), [remote(waiting(0.2, 0.03))], 10).result, "failed");
-  const mixed = [waiting(1, 0.08), ...many(4, () => waiting(0.2, 0.03))];
+  assert.equal(judge(remote(waiting(7, 0.08)), [remote(waiting(0.2, 0.03))], 10).result, "failed");
+  const mixed = [waiting(7, 0.08), ...many(4, () => waiting(0.2, 0.03))];
   assert.deepEqual(
-    [0.08, 0.12].map((level) => judge(waiting(1, level), mixed, 10).result),
+    [0.08, 0.12].map((level) => judge(waiting(7, level), mixed, 10).result),
     ["passed", "incomplete"],
   );
 });
@@ -320,4 +320,62 @@ test("a gate that could not have seen a doubling does not say that the run is no
   assert.match(`${doubled.outcome.exitCode} ${doubled.outcome.reasons}`, /^111 .*too few requests to be sure/);
   const offered = [doubled, judged(run({ level: 1.6 }), noisy), judged(run({ level: 3 }), [run()])];
   assert.deepEqual(offered.map(isOfferedAsBaseline), [false, false, true]);
+});
+
+test("a busy machine does not excuse one doubled endpoint if the others moved little", () => {
+  const run = runMaker(0.002);
+  const generator = { verdict: "strained", pauses: { fraction: 0.6, avgWaitMs: 20, maxMs: 60 } };
+  const resultOf = (change) => judge({ ...run(change), generator, targets: ["http://localhost"] }, [run()], 20).result;
+  assert.deepEqual([{ slower: 2, level: 1.05 }, { level: 2 }].map(resultOf), ["failed", "incomplete"]);
+});
+
+test("pauses excuse a slowdown only if their estimate is at least half of it", () => {
+  const run = runMaker(0.002);
+  const generator = { verdict: "strained", pauses: { fraction: 0.2, avgWaitMs: 10, maxMs: 60 } };
+  const resultOf = (level) =>
+    judge({ ...run({ level }), generator, targets: ["http://localhost"] }, [run()], 20).result;
+  assert.deepEqual([1.6, 1.8].map(resultOf), ["incomplete", "failed"]);
+});
+
+const delayed = (summary, verdict, ms, requests = 2000) => ({
+  ...summary,
+  generator: {
+    verdict,
+    addedDelay: { requests, "p(95)": ms, "p(99)": ms, max: ms },
+    readDelay: { requests, med: ms, max: ms },
+  },
+});
+
+test("an overloaded generator excuses only a slowdown that its delay can explain", () => {
+  const run = runMaker(0.002);
+  const resultOf = (ms) => judge(delayed(run({ level: 2 }), "bottleneck", ms, 9000), [run()], 20).result;
+  assert.deepEqual([110, 10].map(resultOf), ["incomplete", "failed"]);
+});
+
+test("a run whose handshakes have added a little to its tail is a baseline, with a note on what it may hide", () => {
+  const run = runMaker(0.002);
+  const [little, much] = [45, 80].map((ms) => delayed(run(), "strained", ms));
+  assert.deepEqual([whySpoiled(little), whySpoiled(much)], [null, "has timings that the generator inflated"]);
+  assert.notEqual(whySpoiled(delayed(run(), "strained", 55, 6000)), null, "most requests were delayed");
+  const { result, notes } = judge(run(), [little], 10);
+  assert.equal(result, "passed");
+  assert.match(notes.join(), /may have added 45ms to the p\(95\)/);
+  assert.equal(judge(run({ level: 2 }), [little], 10).result, "failed");
+  assert.equal(judge(delayed(run({ level: 1.2 }), "strained", 45, 6000), [run()], 10).result, "incomplete");
+  const small = delayed({ ...much, requests: { ...much.requests, total: 60 } }, "strained", 140, 12);
+  small.metrics = { http_req_duration: { ...much.metrics.http_req_duration, count: 60 } };
+  assert.equal(whySpoiled(small), null, "only the median of 60 requests is judged");
+});
+
+test("a rate is not worse than that of an older release because it now covers the graceful stop", () => {
+  const run = runMaker(0.002);
+  const old = run();
+  const today = (total) => {
+    const countedSeconds = 2 * old.durationSeconds;
+    return { ...run(), countedSeconds, requests: { ...old.requests, total, rate: (50 * total) / old.requests.total } };
+  };
+  assert.deepEqual(
+    [10_000, 5000].map((total) => judge(today(total), [old], 10).result),
+    ["passed", "failed"],
+  );
 });

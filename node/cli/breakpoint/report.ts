@@ -3,12 +3,12 @@
 import { printable } from "../../common/printable.ts";
 import type { Colour, Line } from "../../summary/chart.ts";
 import { MOVED_TITLE, movedCharts, movedLines } from "../../summary/comparing/moved.ts";
-import { duration, percent, trim } from "../../summary/format.ts";
+import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { html } from "../../summary/markup.ts";
 import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "../../summary/rendering/page-parts.ts";
 import { textTable } from "../output/text-table.ts";
-import { highestPassOf } from "./search.ts";
-import type { Breakpoint, Step } from "./verdict.ts";
+import { highestPassOf, overruled } from "./search.ts";
+import { type Breakpoint, firstFailingOf, type Step } from "./verdict.ts";
 
 const BAR_COLUMNS = 16;
 
@@ -35,7 +35,7 @@ function amountText(load: number, { unit, steps }: Breakpoint): string {
 }
 
 function conclusion(breakpoint: Breakpoint): string[] {
-  const { sustainedRate, firstFailingRate, limitedBy, firstToFail, partial, steps, unit } = breakpoint;
+  const { sustainedRate, limitedBy, firstToFail, partial, steps, unit } = breakpoint;
   const [noun, flag] = unit === undefined ? ["rate", "--max-rate"] : ["load", "--max-vus"];
   const range = rangeText(breakpoint, (load) => amountText(load, breakpoint));
   const lines = [
@@ -44,12 +44,30 @@ function conclusion(breakpoint: Breakpoint): string[] {
   ];
   if (sustainedRate === 0) lines.push(`No ${noun} was sustained.`);
   else lines.push(`The highest sustained ${noun} is ${amountText(sustainedRate, breakpoint)}.`);
+  lines.push(...dissentTexts(breakpoint));
   if (limitedBy === "max-rate") return [...lines, `The limit is above ${flag}.`];
-  const failing = steps.find(({ rate, passed }) => !passed && rate === firstFailingRate);
+  const failing = firstFailingOf(steps, breakpoint);
   if (failing === undefined) return lines;
   lines.push(`The first failing ${noun} is ${loadText(failing.rate, failing)}: ${failing.reason}.`);
   if (firstToFail !== null) lines.push(`The first endpoint to fail was ${firstToFail}.`);
   return [...lines, certaintyText(breakpoint), limitText(breakpoint, failing, flag)];
+}
+
+/** Accounts for the steps of the table that disagree with the answer. */
+function dissentTexts(breakpoint: Breakpoint): string[] {
+  const { steps, sustainedRate } = breakpoint;
+  const textOf = (some: readonly Step[]): string => {
+    const loads = new Set([some[0]!, some.at(-1)!].map((step) => loadText(step.rate, step)));
+    return `${counted(some.length, "step")} at ${[...loads].join(" to ")}`;
+  };
+  const failed = byRate(overruled(steps));
+  const passed = byRate(steps).filter((step) => step.passed && step.rate > sustainedRate);
+  return [
+    ...(failed.length > 0 ? [`${textOf(failed)} failed, which is not the limit, because higher ones passed.`] : []),
+    ...(passed.length > 0
+      ? [`${textOf(passed)} passed too, which is not counted, because others failed there or below.`]
+      : []),
+  ];
 }
 
 /** Returns null unless the target was the limit, because otherwise the range is not the target's. */
@@ -74,6 +92,7 @@ function limitText({ limitedBy, agentsNeeded, maxRate, steps }: Breakpoint, fail
     return `The generator's machine was busy in ${busy} of ${steps.length} steps, so a target that shares it may sustain more on its own.`;
   }
   const limit = "The generator was the limit, so the target may sustain more.";
+  if (failing.wasHeldUp) return `${limit} It used little CPU, so repeat the search when its machine is idle.`;
   if (agentsNeeded === undefined) return limit;
   const vus = agentsNeeded > (failing.maxAgents ?? Infinity) ? "a higher maxVUs and " : "";
   return `${limit} To send ${loadText(maxRate, failing)} (${flag}), you need ${vus}about ${agentsNeeded} agents like the ${failing.agents} that ran.`;

@@ -24,6 +24,8 @@ const MAX_STEPS = 30;
 export interface Tried {
   readonly rate: number;
   readonly passed: boolean;
+  /** Set if the step failed. */
+  readonly limitedBy?: "target" | "generator" | "max-vus";
   /** Successful iterations per second. If the target rejects excess load, this is close to its capacity. */
   readonly servedRate: number;
   /** The part of the time in which the generator was paused, if the target is on its machine. */
@@ -89,10 +91,29 @@ export function triesAt(steps: readonly Tried[], rate: number | null): number {
   return steps.filter((step) => step.rate === rate).length;
 }
 
+/**
+ * Returns the steps that failed although the limit is higher. More steps have passed above them than have failed up to
+ * there, or the generator was their limit and has since sent more.
+ */
+export function overruled<T extends Tried>(steps: readonly T[]): T[] {
+  const highest = highestPassOf(steps);
+  const failed = steps.filter(({ passed, rate }) => !passed && rate < highest);
+  const ofTarget = failed.filter(({ limitedBy }) => limitedBy !== "generator");
+  // The lowest limit with which the fewest steps disagree wins.
+  const disagreeing = (limit: number): number =>
+    ofTarget.filter(({ rate }) => rate < limit).length +
+    steps.filter(({ passed, rate }) => passed && rate >= limit).length;
+  const limits = [...ofTarget.map(({ rate }) => rate).sort((a, b) => a - b), Infinity];
+  const limit = limits.reduce((best, one) => (disagreeing(one) < disagreeing(best) ? one : best));
+  const far = ofTarget.filter(({ rate }) => rate < MAX_FRACTION_FOR_OUTLIER * highest);
+  return failed.filter(
+    (step) => step.rate < limit || !ofTarget.includes(step) || (far.length === 1 && far[0] === step),
+  );
+}
+
 export function boundsOf(steps: readonly Tried[]): Bounds {
-  const failing = steps.filter(({ passed }) => !passed).map(({ rate }) => rate);
-  const outliers = failing.filter((rate) => rate < MAX_FRACTION_FOR_OUTLIER * highestPassOf(steps));
-  const lowest = Math.min(...failing.filter((rate) => outliers.length > 1 || rate !== outliers[0]));
+  const ignored = overruled(steps);
+  const lowest = Math.min(...steps.filter((step) => !step.passed && !ignored.includes(step)).map(({ rate }) => rate));
   return {
     sustainedRate: highestPassOf(steps.filter(({ rate }) => rate < lowest)),
     firstFailingRate: lowest === Infinity ? null : lowest,

@@ -1,18 +1,27 @@
 // Decides whether a step of a breakpoint search passed, and builds the JSON result (`loadswarm.breakpoint/1`).
 
-import type { MovedSeries, Summary } from "../../core/summary-type.ts";
+import type { MovedSeries, Summary, ThresholdResult } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
-import { sharedPauses } from "../../summary/comparing/busy-machine.ts";
+import { MIN_EXPLAINED_FRACTION, ownDelayMs, sharedPauses } from "../../summary/comparing/busy-machine.ts";
 import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
-import { baseName, durationsOfRun } from "../../summary/metrics.ts";
+import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
 import { loadSeconds } from "../../summary/warm-up.ts";
-import { type Bounds, type Tried, boundsOf, highestPassOf, limitRangeOf, triesAt, wasBusy } from "./search.ts";
+import {
+  type Bounds,
+  type Tried,
+  boundsOf,
+  highestPassOf,
+  limitRangeOf,
+  overruled,
+  triesAt,
+  wasBusy,
+} from "./search.ts";
 
 /** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
 const MAX_FAILED_FRACTION = 0.01;
@@ -45,10 +54,11 @@ export interface Step extends Tried, Pick<Summary, "observed"> {
   readonly p95: number;
   readonly p99: number;
   readonly agents: number;
-  /** `limitedBy` and `reason` are set if the step failed. */
-  readonly limitedBy?: "target" | "generator" | "max-vus";
+  /** Set if the generator was the limit although its load took little of its CPU, because something else held it up. */
+  readonly wasHeldUp?: true;
   /** The endpoint to which the failure is due, if it is due to one. */
   readonly endpoint?: string;
+  /** Set if the step failed. */
   readonly reason?: string;
   /** The most frequent cause of failure. Set only if the step failed because `failedFraction` was too high. */
   readonly topFailure?: string;
@@ -129,20 +139,59 @@ function whyShortOfVus({ iterations: { dropped, scheduled }, thresholds }: Summa
     : null;
 }
 
-type StepFailure = Pick<Step, "endpoint" | "limitedBy" | "reason" | "topFailure">;
+type StepFailure = Pick<Step, "endpoint" | "limitedBy" | "reason" | "topFailure" | "wasHeldUp">;
 
 function failureOf(summary: Summary, failedFraction: number): StepFailure | null {
-  const missing = whyRateNotMet(summary);
+  const missing = isSaturated(summary) ? whyRateNotMet(summary) : null;
   const ofVus = whyShortOfVus(summary);
-  // A saturated generator delays its own measurements, so the thresholds then say nothing about the target.
-  if (ofVus !== null && isSaturated(summary)) return { limitedBy: "max-vus", reason: ofVus };
-  if (missing !== null && isSaturated(summary))
-    return { limitedBy: hasTooFewVus(summary) ? "max-vus" : "generator", reason: missing };
-  const ofTarget = summary.thresholds.filter(({ metric }) => !OF_VUS.has(baseName(metric)));
-  const thresholds = ofVus === null ? summary.thresholds : ofTarget;
-  const reason = targetReason({ ...summary, thresholds }, failedFraction);
+  const isShort = ofVus !== null || missing !== null;
+  const own = summary.thresholds.filter((one) => !(isShort && OF_VUS.has(baseName(one.metric))));
+  // A threshold that the generator can have crossed says nothing about the target, but it still replaces the default rule.
+  const thresholds = own.map((one) => (isDueToGenerator(summary, one, isShort) ? { ...one, ok: true } : one));
+  // A saturated generator also fails requests itself, and leaves some unanswered.
+  const isDoubtful = isShort && isSaturated(summary) && !thresholds.some(isFailing) && !hasFailedOnTarget(summary);
+  const reason = isDoubtful ? null : targetReason({ ...summary, thresholds }, failedFraction);
   if (reason !== null) return { limitedBy: "target", ...reason, ...endpointOf({ ...summary, thresholds }) };
-  return ofVus === null ? null : { limitedBy: "max-vus", reason: ofVus };
+  if (ofVus !== null) return { limitedBy: "max-vus", reason: ofVus };
+  if (missing !== null && hasTooFewVus(summary)) return { limitedBy: "max-vus", reason: missing };
+  const crossed = own.find(isFailing);
+  const why = missing ?? (crossed && `${crossedText(crossed)}, which the generator's own delay can explain`);
+  return why === undefined
+    ? null
+    : { limitedBy: "generator", reason: why, ...(wasHeldUp(summary) && { wasHeldUp: true }) };
+}
+
+/** Returns true if enough requests have got an error from the target itself to fail a step. */
+function hasFailedOnTarget({ failures = [], requests }: Summary): boolean {
+  const own = failures.filter(({ kind }) => kind === "status" || kind === "refused");
+  return own.reduce((sum, { count }) => sum + count, 0) >= Math.max(1, MAX_FAILED_FRACTION * requests.total);
+}
+
+/** `isShort` is true if the step has missed some of its load. */
+function isDueToGenerator(summary: Summary, threshold: ThresholdResult, isShort: boolean): boolean {
+  const { metric, expression, value } = threshold;
+  const isOverloaded = isShort && isSaturated(summary);
+  // The other times include the test's own code, which a saturated generator slows by an unknown amount.
+  if (!/^(?:http|grpc)_req_duration$/.test(baseName(metric)) || value === null)
+    return isOverloaded && !(/^(?:http_req_failed|checks)$/.test(baseName(metric)) && hasFailedOnTarget(summary));
+  if (isOverloaded && summary.generator.addedDelay === undefined) return true;
+  const excessMs = value - Number(/<=?(.*)/.exec(expression)?.[1]);
+  const waitedMs = sharedPauses(summary) > 0 && isOverloaded ? summary.generator.pauses!.maxMs : 0;
+  return (
+    ownDelayMs(summary, { metric, statistic: aggregatorOf(expression) }) + waitedMs >= MIN_EXPLAINED_FRACTION * excessMs
+  );
+}
+
+/** More agents help only if the load itself has used up their CPU, their memory or their sockets. */
+function wasHeldUp({ generator: { cores }, errors, iterations }: Summary): boolean {
+  if (cores === undefined || iterations.dropped["no_connection"] || errors.some(({ kind }) => kind === "generator"))
+    return false;
+  // One load thread can be the limit, and it uses one core at most.
+  return cores.load + cores.base < MIN_EXPLAINED_FRACTION * Math.min(1, cores.available);
+}
+
+function crossedText({ metric, expression, value }: ThresholdResult): string {
+  return `${metric} ${expression} ${value === null ? "has no value" : `is ${trim(value)}`}`;
 }
 
 /** Finds the endpoint that a crossed threshold names, or else the slowest or the one that failed most. */
@@ -163,10 +212,7 @@ function targetReason(summary: Summary, failedFraction: number): StepFailure | n
   const topFailure = failure && causeOf(failure);
   const top = topFailure === undefined ? "" : `; mostly ${topFailure}`;
   const crossed = thresholds.find(isFailing);
-  if (crossed !== undefined) {
-    const value = crossed.value === null ? "has no value" : `is ${trim(crossed.value)}`;
-    return { reason: `${crossed.metric} ${crossed.expression} ${value}${top}` };
-  }
+  if (crossed !== undefined) return { reason: crossedText(crossed) + top };
   // Requests that never got a response do not affect thresholds, so check for them separately.
   const hasThresholds = thresholds.some(({ level }) => level !== "warn");
   const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
@@ -189,14 +235,21 @@ function movedIn(steps: readonly Step[], last: Step | undefined): Pick<Breakpoin
   return { moved: calmRate === undefined ? [] : movedSeries(calm, last, last.rate / calmRate) };
 }
 
+export function firstFailingOf(steps: readonly Step[], { firstFailingRate }: Bounds): Step | undefined {
+  const ignored = overruled(steps);
+  return steps.find((step) => !step.passed && step.rate === firstFailingRate && !ignored.includes(step));
+}
+
 export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, isPartial: boolean): Breakpoint {
   const bounds = boundsOf(steps);
-  const failing = steps.find(({ rate, passed }) => !passed && rate === bounds.firstFailingRate);
+  const failing = firstFailingOf(steps, bounds);
   const limitedBy = failing?.limitedBy ?? (isPartial ? null : "max-rate");
   const unit = steps[0]?.unit;
   const capacity = bounds.sustainedRate || (unit === undefined ? (failing?.achievedRate ?? 0) : 0);
   const needed =
-    limitedBy === "generator" && capacity > 0 ? (failing!.agents * maxRate) / (capacity * MAX_UTILISATION) : null;
+    limitedBy === "generator" && !failing!.wasHeldUp && capacity > 0
+      ? (failing!.agents * maxRate) / (capacity * MAX_UTILISATION)
+      : null;
   return {
     schema: "loadswarm.breakpoint/1",
     plan,

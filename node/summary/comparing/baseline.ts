@@ -8,7 +8,7 @@ import { exceedsOwnDelay, whyBusier } from "./busy-machine.ts";
 import { type Compared, compareWith, DOUBLING, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
 import { movedSeries } from "./moved.ts";
 import { LAST_RUNS, medianOf } from "./noise.ts";
-import { whySpoiled, whyUnlike } from "./run-figures.ts";
+import { INFLATED, inflationsOf, isInflated, whySpoiled, whyUnlike } from "./run-figures.ts";
 import { isSameLoad } from "./same-test.ts";
 
 /** Noise does not excuse a change of twice the limit, if that is also this much above the limit. */
@@ -59,10 +59,10 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const median = changes.find(({ metric, statistic }) => `${metric} ${statistic}` === MEDIAN);
   const suspected = suspects.length > 0 ? suspects.map(({ change }) => change) : doubledUnjudged(median, limit);
   const looksWorse = suspected.length > 0;
-  const spoiled = whySpoiled(exceedsOwnDelay(summary, suspected) ? withoutOwnDelay(summary) : summary);
-  const busy = whyBusier(summary, runs, suspected);
+  const spoiled = whyUntrusted(summary, suspected);
+  const busy = whyBusier(summary, runs, suspected, changes);
   // A few calm nights must not leave every usual night without a verdict.
-  const asBusy = baselines.filter((one) => whyBusier(summary, [one], suspected) === null);
+  const asBusy = baselines.filter((one) => whyBusier(summary, [one], suspected, changes) === null);
   if (busy !== null && asBusy.length > 0) {
     const again = judgeBy(summary, { ...earlier, baselines: asBusy, ofNoise: [asBusy] }, maxWorse, onRuns);
     if (again.result === "passed")
@@ -99,6 +99,7 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const [doubt] = worse.length > 0 ? [] : listed(suspected);
   if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
   if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
+  if (maxWorse !== null && !looksWorse) notes.push(...notesOnInflation(runs, judged, limit));
   if (levels.drift !== undefined) notes.push(driftNote(levels.drift[0]!));
   if (runs.length > 0) notes.push(...notesOnSteps(summary, changes), ...notesOnWarmUp(summary, runs));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
@@ -122,8 +123,26 @@ function doubledUnjudged(median: Change | undefined, limit: number): Change[] {
   return median?.isChance === null && (median.change ?? 0) >= Math.max(1, 2 * limit) ? [median] : [];
 }
 
-function withoutOwnDelay({ generator: { readDelay: _readDelay, ...generator }, ...summary }: Summary): Summary {
-  return { ...summary, generator };
+/** The generator's strain counts against a run only if it is large enough to have caused what is `suspected`. */
+function whyUntrusted(summary: Summary, suspected: readonly Change[]): string | null {
+  if (exceedsOwnDelay(summary, suspected)) return whySpoiled({ ...summary, generator: { verdict: "ok" } });
+  return whySpoiled(summary) ?? (suspected.length > 0 && isInflated(summary) ? INFLATED : null);
+}
+
+/** A baseline that the generator has inflated a little is used, but a slowdown of that size would pass. */
+function notesOnInflation(runs: readonly Summary[], judged: readonly Compared[], limit: number): string[] {
+  const hiding = runs.flatMap((one) =>
+    inflationsOf(one)
+      .filter(
+        ({ statistic, addedMs, ms }) =>
+          addedMs > limit * ms && judged.some(({ key }) => key === `http_req_duration ${statistic}`),
+      )
+      .map(
+        ({ statistic, addedMs }) =>
+          `the generator may have added ${duration(Math.round(addedMs))} to the ${statistic} of run ${one.run}, so a slowdown of that size may pass`,
+      ),
+  );
+  return hiding.slice(0, 1);
 }
 
 /** Says what makes two runs hard to compare, for a comparison that judges nothing. */
@@ -171,12 +190,14 @@ function driftOf(
   limit: number,
 ): Pick<Baseline, "best" | "drift"> {
   // Each comparison passes the best levels on to the next, so that a drift shows although old runs are removed.
-  const passedOn = baselines.findLast(({ accepted, baseline }) => !accepted && baseline?.best)?.baseline?.best;
+  const last = baselines.findLast(({ accepted, baseline }) => !accepted && baseline?.best);
   const bests: [string, number][] = [];
   const drift: Regression[] = [];
   for (const { key, now, before, margin } of judged) {
     const medians = before.slice(LAST_RUNS - 1).map((_, i) => medianOf(before.slice(i, i + LAST_RUNS)).value);
-    const known = medians.concat(passedOn?.[key] ?? []);
+    // A rate that a release before 0.10 has stored may be per second of a shorter time.
+    const isComparable = now.statistic !== "rate" || last?.countedSeconds !== undefined;
+    const known = medians.concat((isComparable ? last?.baseline?.best?.[key] : undefined) ?? []);
     if (now.isShare || known.length === 0) continue;
     const best = now.isHigherBetter ? Math.max(...known) : Math.min(...known);
     bests.push([key, best]);

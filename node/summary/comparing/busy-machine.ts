@@ -8,6 +8,8 @@ import { sizeText } from "../change-view.ts";
 import { duration } from "../format.ts";
 import { baseName, trendOf } from "../metrics.ts";
 
+/** The generator's delay explains a change only if its own estimate is at least this part of the change. */
+export const MIN_EXPLAINED_FRACTION = 0.5;
 /** The generator's waits differ by less than this factor between runs on an equally busy machine. */
 const MIN_WAIT_RATIO = 1.5;
 /**
@@ -32,6 +34,21 @@ export function sharedPauses(summary: Summary): number {
 const isOfFailures = ({ metric, statistic }: Change): boolean =>
   statistic === "failures" || baseName(metric) === "http_req_failed";
 
+/** Returns the generator's own estimate of what it has added to a time, if that has inflated the run's timings. */
+export function ownDelayMs(
+  { generator, requests }: Summary,
+  { metric, statistic }: Pick<Change, "metric" | "statistic">,
+): number {
+  const { readDelay, addedDelay } = generator;
+  if (readDelay === undefined) return 0;
+  // The percentiles are those of all requests, and one step may have had most of the delays.
+  if (addedDelay === undefined || metric !== "http_req_duration") return readDelay.max;
+  if (statistic === "p(95)" || statistic === "p(99)") return addedDelay[statistic];
+  // The handshakes of a small run delay its first requests, and leave the typical one as it is.
+  if (statistic === "med" && 2 * readDelay.requests < requests.total) return 0;
+  return statistic === "med" || statistic === "avg" ? readDelay.med : readDelay.max;
+}
+
 /** Returns true if the pauses of a run, and `addedMs` of other waits, are enough to have caused a change. */
 function isWithinPauses(summary: Summary, change: Change, addedMs = 0): boolean {
   const { statistic, before, after } = change;
@@ -42,8 +59,24 @@ function isWithinPauses(summary: Summary, change: Change, addedMs = 0): boolean 
   // VUs also wait for the generator, which doubles the effect on a throughput.
   if (after < before) return after >= before * running ** 2;
   const { avgWaitMs = 0, maxMs = 0 } = (paused > 0 && summary.generator.pauses) || {};
-  const waitedMs = MAX_WAITS_PER_REQUEST * avgWaitMs + (statistic === "med" ? 0 : maxMs);
-  return after <= before / running + waitedMs + addedMs;
+  const waitedMs = avgWaitMs + (statistic === "med" ? 0 : maxMs) + addedMs;
+  const stretchedMs = before / running - before;
+  // A pause cannot have stretched the target's work by more than it lasted, whereas the waits are only estimated.
+  const maxRiseMs = stretchedMs + MAX_WAITS_PER_REQUEST * waitedMs;
+  return after - before <= Math.min(maxRiseMs, (stretchedMs + waitedMs) / MIN_EXPLAINED_FRACTION);
+}
+
+/** A busy machine slows every endpoint, so it cannot have slowed one by far more than the typical other. */
+function standsOut(one: Change, all: readonly Change[]): boolean {
+  const isOfEndpoint = ({ metric }: Change): boolean => metric.startsWith("http_req_duration{name:");
+  if (!isOfEndpoint(one)) return false;
+  const risesMs = all
+    .filter((other) => isOfEndpoint(other) && other.statistic === one.statistic && other.metric !== one.metric)
+    .filter(({ isChance }) => isChance !== null)
+    .map(({ before, after, change }) => Math.max(after - before, one.before * (change ?? 0)))
+    .sort((a, b) => a - b);
+  const typicalMs = risesMs[Math.floor(risesMs.length / 2)];
+  return typicalMs !== undefined && typicalMs < MIN_EXPLAINED_FRACTION * (one.after - one.before);
 }
 
 /** A throughput falls when times rise, so it then needs no explanation of its own. */
@@ -52,15 +85,27 @@ function causesAmong(worse: readonly Change[]): readonly Change[] {
   return hasSlowed ? worse.filter(({ before, after }) => after > before) : worse;
 }
 
-/** Returns true if the generator has inflated the timings, but by too little to have caused all that is `worse`. */
+/** Returns true if the generator has measured its own delay, and that is too small to have caused all that is `worse`. */
 export function exceedsOwnDelay(summary: Summary, worse: readonly Change[]): boolean {
-  const { readDelay } = summary.generator;
-  return readDelay !== undefined && causesAmong(worse).some((one) => !isWithinPauses(summary, one, 2 * readDelay.max));
+  const { readDelay, addedDelay, verdict } = summary.generator;
+  // An overloaded generator also slows the test's own code, which every figure but the time of a request may include.
+  const mayCount = ({ metric }: Change): boolean =>
+    verdict !== "bottleneck" || baseName(metric) === "http_req_duration";
+  const exceeds = (one: Change): boolean => !isWithinPauses(summary, one, ownDelayMs(summary, one));
+  return (readDelay ?? addedDelay) !== undefined && causesAmong(worse).filter(mayCount).some(exceeds);
 }
 
-/** Returns the evidence that the machine, and not the target, may have caused all that is `worse`, or null. */
-export function whyBusier(summary: Summary, baselines: readonly Summary[], worse: readonly Change[]): string | null {
-  if (worse.length === 0 || !mayShareMachine(summary)) return null;
+/**
+ * Returns the evidence that the machine, and not the target, may have caused all that is `worse`, or null. `all` has every
+ * compared figure.
+ */
+export function whyBusier(
+  summary: Summary,
+  baselines: readonly Summary[],
+  worse: readonly Change[],
+  all: readonly Change[],
+): string | null {
+  if (worse.length === 0 || !mayShareMachine(summary) || worse.some((one) => standsOut(one, all))) return null;
   const paused = sharedPauses(summary);
   const isPausedMore = baselines.some((one) => sharedPauses(one) < paused);
   if (isPausedMore && causesAmong(worse).every((one) => isWithinPauses(summary, one)))
@@ -72,7 +117,7 @@ export function whyBusier(summary: Summary, baselines: readonly Summary[], worse
   const isExplained = ({ statistic, before, after }: Change): boolean => {
     if (statistic === "rate" || statistic === "failures") return false;
     const field = statistic === "med" ? "avg" : "p(95)";
-    return after - before <= MAX_WAITS_PER_REQUEST * (waits[field] - calmest[field]);
+    return waits[field] - calmest[field] >= MIN_EXPLAINED_FRACTION * (after - before);
   };
   if (!causesAmong(worse).every(isExplained)) return null;
   return `responses waited ${duration(waits.avg)} for the generator, up from ${duration(calmest.avg)}`;

@@ -3,6 +3,7 @@
 // Meeker, Statistical Intervals, 4.7).
 
 import type { Change, Regression, Summary } from "../../core/summary-type.ts";
+import { countedSecondsOf, measuredSeconds } from "../warm-up.ts";
 import { improvedLevel, LAST_RUNS, marginOfSeconds, medianOf, type Noise, noisesOf } from "./noise.ts";
 import { FALSE_ALARMS, type Figure, figuresByKey, hasEnoughSamples } from "./run-figures.ts";
 import { withoutOrigin } from "./same-test.ts";
@@ -103,7 +104,9 @@ function figuresOf(summary: Summary): ReadonlyMap<string, Figure> {
 
 /** Returns the `changes` of all figures that a run shares with its baselines, and details of those with enough samples. */
 export function compareWith(summary: Summary, earlier: Earlier): { changes: Change[]; judged: Compared[] } {
-  const { baselines, ofNoise, isHistory } = earlier;
+  const { isHistory } = earlier;
+  const alike = (runs: readonly Summary[]): Summary[] => runs.map((one) => withRatesLike(summary, one));
+  const [baselines, ofNoise] = [alike(earlier.baselines), earlier.ofNoise.map(alike)];
   const valuesOf = (runs: readonly Summary[], key: string) =>
     runs
       .flatMap((one) => figuresOf(one).get(key) ?? [])
@@ -136,6 +139,18 @@ export function compareWith(summary: Summary, earlier: Earlier): { changes: Chan
   });
   const byKey = new Map(judged.map(({ key, change }) => [key, change]));
   return { changes: shared.map(({ key, now, all }) => byKey.get(key) ?? unjudged(now, all)), judged };
+}
+
+/**
+ * Releases before 0.10 divided by the duration of the load alone. If only one of two runs is that old, the other is taken
+ * to show how much longer their counts last, so that the change of the definition is no change of the target.
+ */
+function withRatesLike(reference: Summary, one: Summary): Summary {
+  if ((reference.countedSeconds === undefined) === (one.countedSeconds === undefined)) return one;
+  const countedSeconds = one.durationSeconds + countedSecondsOf(reference) - reference.durationSeconds;
+  if (countedSeconds === countedSecondsOf(one)) return one;
+  const rate = (one.requests.rate * measuredSeconds(one)) / measuredSeconds({ ...one, countedSeconds });
+  return { ...one, countedSeconds, requests: { ...one.requests, rate } };
 }
 
 function hasSameRoutes({ coverage: a = 1 }: Figure, { coverage: b = 1 }: Figure): boolean {

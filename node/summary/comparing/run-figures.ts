@@ -5,9 +5,10 @@ import { ANY_SEGMENT, covers } from "../../common/url-pattern.ts";
 import type { Summary, Trend } from "../../core/summary-type.ts";
 import { METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { missingLoad } from "../judging/missing-load.ts";
-import { baseName, isTrend, trendOf } from "../metrics.ts";
+import { baseName, durationsOfRun, isTrend, trendOf } from "../metrics.ts";
 import { endpointsOf, type NamedStep } from "../selection.ts";
 import { measuredSeconds, measuredIterations, hasOnlyWarmedUp } from "../warm-up.ts";
+import { MIN_EXPLAINED_FRACTION, ownDelayMs } from "./busy-machine.ts";
 import { isSameLoad } from "./same-test.ts";
 
 export interface Figure {
@@ -132,6 +133,24 @@ function percentiles(metric: string, trend: Trend | null, statistics: readonly (
   });
 }
 
+export const INFLATED = "has timings that the generator inflated";
+
+export function isInflated({ generator: { readDelay } }: Summary): boolean {
+  return readDelay !== undefined && !readDelay.sparesDurations;
+}
+
+/** Returns what the generator may have added to each percentile of a run's durations that has enough samples to be judged. */
+export function inflationsOf(summary: Summary): { statistic: string; addedMs: number; ms: number }[] {
+  if (!isInflated(summary)) return [];
+  return percentiles("http_req_duration", durationsOfRun(summary), ["med", "p(95)", "p(99)"])
+    .filter(hasEnoughSamples)
+    .map((one) => ({ statistic: one.statistic, addedMs: ownDelayMs(summary, one), ms: one.value }));
+}
+
+function isMostlyOwnDelay(summary: Summary): boolean {
+  return inflationsOf(summary).some(({ addedMs, ms }) => addedMs >= MIN_EXPLAINED_FRACTION * ms);
+}
+
 /** Returns why a run's figures do not show the target's performance under the planned load, or null if they do. */
 export function whySpoiled(summary: Summary): string | null {
   const { state, partial, generator } = summary;
@@ -140,8 +159,7 @@ export function whySpoiled(summary: Summary): string | null {
   if (hasOnlyWarmedUp(summary)) return "ended within its warm-up";
   if (hasMeasuredNothing(summary)) return "has no requests";
   if (generator.verdict === "bottleneck") return "had an overloaded generator";
-  if (generator.readDelay !== undefined && !generator.readDelay.sparesDurations)
-    return "has timings that the generator inflated";
+  if (isMostlyOwnDelay(summary)) return INFLATED;
   if (summary.baseline?.busyMachine && !summary.accepted) return "shared a busy machine with its target";
   return missingLoad(summary).length > 0 ? "did not send its planned load" : null;
 }

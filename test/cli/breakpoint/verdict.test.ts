@@ -88,7 +88,7 @@ it("has the limit in its range whichever one step fails by chance", () => {
 });
 
 it("searches the gap below a rate that both failed and passed", () => {
-  const { sustainedRate, firstFailingRate } = search((rate, i) => rate <= 115 && i !== 1);
+  const { sustainedRate, firstFailingRate } = search((rate, i) => rate <= 109 && i !== 1);
   assert.ok(firstFailingRate === 108 && sustainedRate > 86, `${sustainedRate}`);
 });
 
@@ -132,4 +132,57 @@ it("blames neither the target nor the number of agents if the VUs were too few",
     assert.equal(result.limitedBy, "max-vus");
     assert.doesNotMatch(breakpointText(result), /target was the limit|agents like|add agents/);
   }
+});
+
+it("does not answer with a rate below those that most steps have passed", () => {
+  for (const early of [{ late: 100 }, threshold(false)]) {
+    const passed = [290, 362, 400, 440, 470, 500, 517, 517].map((rate) => step(rate));
+    const steps = [step(300, early), step(300, early), ...passed, step(540, threshold(false))];
+    const result = breakpointOf("p", steps, 2400, false);
+    assert.deepEqual([result.sustainedRate, result.firstFailingRate, result.limitedBy], [517, 540, "target"]);
+    assert.match(breakpointText(result), /2 steps at 300\/s failed, which is not the limit/);
+  }
+});
+
+it("gives the answer with which the fewest steps disagree, and accounts for those that do", () =>
+  forSeeds(200, (random) => {
+    const result = search((rate) => rate <= 500 + 300 * random.next() && random.next() > 0.15);
+    const { steps, sustainedRate, firstFailingRate } = result;
+    const above = steps.filter(({ rate, passed }) => passed && rate > sustainedRate);
+    const failedBetween = steps.filter(
+      ({ rate, passed }) => !passed && rate >= firstFailingRate && above.some((one) => one.rate >= rate),
+    );
+    assert.ok(above.length <= failedBetween.length, breakpointText(result));
+    assert.equal(/passed too/.test(breakpointText(result)), above.length > 0);
+    const below = steps.some(({ rate, passed }) => !passed && rate < sustainedRate);
+    assert.ok(!below || /is not the limit/.test(breakpointText(result)));
+  }));
+
+it("puts a step down to the generator only if that can account for the effect", () => {
+  const delayed = (verdict, ms) => ({
+    generator: {
+      verdict,
+      addedDelay: { requests: 99, "p(95)": ms, "p(99)": ms, max: ms },
+      readDelay: { requests: 99, med: ms, max: ms },
+    },
+  });
+  const failures = [{ name: "pay", kind: "status", status: 503, reason: "", count: 400 }];
+  const cases = [
+    [{ late: 100, ...delayed("bottleneck", 6), ...threshold(false) }, "generator"],
+    [{ late: 100, ...delayed("bottleneck", 6), ...threshold(false, { value: 5000 }) }, "target"],
+    [{ ...delayed("strained", 6), ...threshold(false) }, "generator"],
+    [{ ...delayed("strained", 5), ...threshold(false) }, "target"],
+    [{ late: 100, failed: 400, failures }, "target"],
+    [{ late: 100, failed: 400, failures: [{ ...failures[0], kind: "timeout" }] }, "generator"],
+  ];
+  for (const [options, side] of cases) assert.equal(step(1000, options).limitedBy, side, JSON.stringify(options));
+});
+
+it("asks for no more agents if the load has used little of their CPU", () => {
+  const resultAt = (load) => {
+    const generator = { verdict: "bottleneck", cores: { load, base: 0.02, available: 2 } };
+    return breakpointOf("p", [step(100), step(200, { late: 90, generator })], 1000, false);
+  };
+  assert.deepEqual([resultAt(0.9).agentsNeeded, resultAt(0.04).agentsNeeded], [25, undefined]);
+  assert.match(breakpointText(resultAt(0.04)), /when its machine is idle/);
 });
