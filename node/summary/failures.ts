@@ -2,6 +2,7 @@
 
 import type { Failure, Summary } from "../core/summary-type.ts";
 import { OTHER, PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
+import { followsK6 } from "./k6-conventions.ts";
 
 /** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
 export function causeOf({ kind, status, reason: text }: Failure): string {
@@ -43,15 +44,11 @@ const NOT_OF_REQUESTS: ReadonlySet<string> = new Set([
  * Returns the commonest cause of the requests that `requests.failed` counts, summed over the endpoints. Its `name` is the
  * endpoint that had it most, and `endpoints` counts all that had it.
  */
-export function mainRequestFailure({
-  failures = [],
-  requests,
-  script,
-  hasCode,
-}: Summary): (Failure & { endpoints: number }) | undefined {
+export function mainRequestFailure(summary: Summary): (Failure & { endpoints: number }) | undefined {
+  const { failures = [], requests, hasCode } = summary;
   if (requests.failed === 0) return undefined;
   // Locust and JMeter fail a request for a failed check, while plans and scripts do not.
-  const checksFail = hasCode === true && script === undefined;
+  const checksFail = hasCode === true && !followsK6(summary);
   const own = failures.filter(({ kind }) => !NOT_OF_REQUESTS.has(kind) || (checksFail && kind === "check"));
   const causes = [...Map.groupBy(own, causeOf).values()].map((all) => ({
     ...all[0]!,

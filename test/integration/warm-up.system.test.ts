@@ -115,7 +115,7 @@ async function check(t, kind, flags) {
   );
   assert.ok(requests.total > 0 && metrics.http_req_duration.max < COLD_MS);
   assert.equal(warmUp.requests + requests.total, counts.all);
-  assert.ok(Math.abs(requests.rate * (summary.durationSeconds - 3) - requests.total) < 0.01);
+  assert.ok(Math.abs(requests.rate * (summary.countedSeconds - 3) - requests.total) < 0.01);
   assert.ok(
     series.some(({ failed }) => failed > 0),
     "the charts have the cold request",

@@ -49,9 +49,9 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const earlier = useEarlier(whole.current);
   useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
   if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
-  const account = (
-    <Account summary={summary} failuresLink={tab === "failures" ? null : linkTo("runs", run, "failures")} />
-  );
+  const failuresLink = tab === "failures" ? null : linkTo("runs", run, "failures");
+  const account = <Account summary={summary} failuresLink={failuresLink} />;
+  const { baseline, targets = [] } = summary;
   const crossed = summary.thresholds.filter(isFailing).length;
   const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
@@ -61,11 +61,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Charts", <Charts summary={summary} account={account} />],
     ["Statistics", <Statistics summary={whole.current!} earlier={earlier} isOlder={whole.current !== value} />],
     ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
-    [
-      "Baseline",
-      summary.baseline?.changes && <Changes {...summary.baseline} targets={summary.targets ?? []} />,
-      summary.baseline?.worse.length ?? 0,
-    ],
+    ["Baseline", baseline?.changes && <Changes {...baseline} targets={targets} />, baseline?.worse.length ?? 0],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Instances", parts.length > 0 ? <Outliers summary={summary} /> : undefined, uneven],
     ["Failures", <Failures summary={summary} />, failureCountText(summary)],

@@ -88,6 +88,8 @@ interface Clock {
   readonly endAtMs: number;
   /** The time for which the run has been running so far. */
   readonly elapsedMs: number;
+  /** The time that the counts cover, which may go beyond the load. */
+  readonly countedMs: number;
   readonly state: RunState;
   readonly isFinal: boolean;
   /** The length of one interval of the time series. */
@@ -117,8 +119,7 @@ export function summarise(
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
-  const countedMs = countedMsOf(merged.readings, clock.elapsedMs);
-  const seconds = Math.max(0, countedMs - (plan.warmUpMs ?? 0)) / 1000;
+  const seconds = Math.max(0, clock.countedMs - (plan.warmUpMs ?? 0)) / 1000;
   const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
@@ -140,7 +141,6 @@ export function summarise(
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
-    countedSeconds: round(countedMs / 1000),
     ...plannedOf(plan, merged, clock),
     ...missesOf(merged, plan),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
@@ -154,7 +154,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    ...measurementsOf(plan, merged, seconds, countedMs / 1000),
+    ...measurementsOf(plan, merged, seconds, clock.countedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan, clock),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
@@ -177,11 +177,15 @@ function isCut({ control }: RunRecord, { state }: Clock): boolean {
   return control.interruptedAtMs !== undefined && state !== "finished";
 }
 
-function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedAt" | "endedAt" | "durationSeconds"> {
+function timesOf(
+  clock: Clock,
+  state: Summary["state"],
+): Pick<Summary, "startedAt" | "endedAt" | "durationSeconds" | "countedSeconds"> {
   return {
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(clock.elapsedMs / 1000),
+    countedSeconds: round(clock.countedMs / 1000),
   };
 }
 
@@ -439,7 +443,8 @@ function clockOf(
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
   const widthMs = intervalMs(maxDurationMs(run.spec.plan));
-  return { startAtMs, endAtMs: end, elapsedMs, state, isFinal: hasEnded(state), widthMs };
+  const countedMs = countedMsOf(merged.readings, elapsedMs);
+  return { startAtMs, endAtMs: end, elapsedMs, countedMs, state, isFinal: hasEnded(state), widthMs };
 }
 
 /**

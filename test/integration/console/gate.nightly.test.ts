@@ -94,7 +94,7 @@ test("a Job's failed night has one verdict on every agent, also after all have r
     const page = await browser.newPage();
     await page.goto(`${agents[2].apiUrl}/#/runs/${run}`);
     assert.equal(await page.locator(".verdict p").textContent(), `FAILED: ${verdictOf(failed.summary).headline}`);
-    assert.ok((await page.locator(".verdict").textContent()).includes(failed.summary.outcome.reasons[0]));
+    assert.ok((await page.locator("main").textContent()).includes(failed.summary.outcome.reasons[0]));
     assert.deepEqual(await violationsOn(page), []);
     await page.getByRole("button", { name: "Accept as baseline" }).click();
     await page.getByText("failed, accepted").waitFor();
