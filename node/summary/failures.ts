@@ -2,6 +2,7 @@
 
 import type { Failure, Summary } from "../core/summary-type.ts";
 import { OTHER, PROCESS_CRASH, THREAD_CRASH } from "../metrics/series/series.ts";
+import { followsK6 } from "./k6-conventions.ts";
 
 /** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
 export function causeOf({ kind, status, reason: text }: Failure): string {
@@ -21,6 +22,40 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   if (kind === "other")
     return `${reason === "" || reason === kind ? "an unknown error" : `error "${reason}"`}${answered}`;
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
+}
+
+/** These kinds of failure are not those of a request. They count checks, captures, iterations and crashes. */
+const NOT_OF_REQUESTS: ReadonlySet<string> = new Set([
+  "check",
+  "missing_capture",
+  "exception",
+  "iteration_failed",
+  "data_exhausted",
+  "test_fail",
+  "repeated",
+  "error_event",
+  "call",
+  "generator",
+  THREAD_CRASH,
+  PROCESS_CRASH,
+]);
+
+/**
+ * Returns the commonest cause of the requests that `requests.failed` counts, summed over the endpoints. Its `name` is the
+ * endpoint that had it most, and `endpoints` counts all that had it.
+ */
+export function mainRequestFailure(summary: Summary): (Failure & { endpoints: number }) | undefined {
+  const { failures = [], requests, hasCode } = summary;
+  if (requests.failed === 0) return undefined;
+  // Locust and JMeter fail a request for a failed check, while plans and scripts do not.
+  const checksFail = hasCode === true && !followsK6(summary);
+  const own = failures.filter(({ kind }) => !NOT_OF_REQUESTS.has(kind) || (checksFail && kind === "check"));
+  const causes = [...Map.groupBy(own, causeOf).values()].map((all) => ({
+    ...all[0]!,
+    count: all.reduce((sum, { count }) => sum + count, 0),
+    endpoints: all.length,
+  }));
+  return causes.sort((a, b) => b.count - a.count)[0];
 }
 
 /** Joins the lines of a script's error and its stack, which would otherwise be shown with escapes. */
@@ -48,6 +83,11 @@ export function failedIterationCounts(counts: Summary["failedIterations"]): [why
     ["a table that ran out", counts?.dataExhausted ?? 0],
   ];
   return all.filter(([, count]) => count > 0);
+}
+
+/** Counts what the list of failures has besides the failed requests, such as failed checks and exceptions. */
+export function otherFailuresOf({ failures = [], requests }: Summary): number {
+  return Math.max(0, failures.reduce((sum, { count }) => sum + count, 0) - requests.failed);
 }
 
 export function timesText(count: number): string {

@@ -33,6 +33,7 @@ import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
+import { countedMsOf } from "./counted-time.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -88,6 +89,8 @@ interface Clock {
   readonly endAtMs: number;
   /** The time for which the run has been running so far. */
   readonly elapsedMs: number;
+  /** The time that the counts cover, which may go beyond the load. */
+  readonly countedMs: number;
   readonly state: RunState;
   readonly isFinal: boolean;
   /** The length of one interval of the time series. */
@@ -117,7 +120,7 @@ export function summarise(
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
-  const seconds = measuredMs / 1000;
+  const seconds = Math.max(0, clock.countedMs - (plan.warmUpMs ?? 0)) / 1000;
   const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
@@ -155,7 +158,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    ...measurementsOf(plan, merged, seconds, clock.elapsedMs / 1000),
+    ...measurementsOf(plan, merged, seconds, clock.countedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan, clock),
     ...zones,
@@ -179,11 +182,15 @@ function isCut({ control }: RunRecord, { state }: Clock): boolean {
   return control.interruptedAtMs !== undefined && state !== "finished";
 }
 
-function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedAt" | "endedAt" | "durationSeconds"> {
+function timesOf(
+  clock: Clock,
+  state: Summary["state"],
+): Pick<Summary, "startedAt" | "endedAt" | "durationSeconds" | "countedSeconds"> {
   return {
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(clock.elapsedMs / 1000),
+    countedSeconds: round(clock.countedMs / 1000),
   };
 }
 
@@ -192,7 +199,7 @@ function measurementsOf(
   merged: Merged,
   seconds: number,
   wholeSeconds: number,
-): Pick<Summary, "requests" | "packages" | "distribution" | "warmUp" | "wholeRun" | "metrics"> {
+): Pick<Summary, "requests" | "packages" | "distribution" | "responseTimes" | "warmUp" | "wholeRun" | "metrics"> {
   return {
     ...packagesOf(merged),
     requests: requestsOf(merged, seconds),
@@ -451,7 +458,8 @@ function clockOf(
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
   const widthMs = intervalMs(maxDurationMs(run.spec.plan));
-  return { startAtMs, endAtMs: end, elapsedMs, state, isFinal: hasEnded(state), widthMs };
+  const countedMs = countedMsOf(merged.readings, elapsedMs);
+  return { startAtMs, endAtMs: end, elapsedMs, countedMs, state, isFinal: hasEnded(state), widthMs };
 }
 
 /**

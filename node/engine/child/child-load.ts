@@ -14,6 +14,7 @@ import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import { nextChangeMs } from "../executors/scenario.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
+import { coverTime } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { SecondCounter } from "../recording/second-counter.ts";
@@ -168,7 +169,10 @@ export class ChildLoad {
     this.#batchBeganMs = atMs - batch.elapsedMs;
     const target = TargetWatch.of(part.arena.series);
     target.look(atMs, atMs - this.startAtMs);
-    part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    const shortestMs = part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    // A batch says only that its requests ended during it. If one may have begun before the load's end, nothing changes.
+    if (this.#batchBeganMs - shortestMs > this.#endAtMs())
+      coverTime(part.arena.series, this.startAtMs, atMs - shortestMs);
     if (batch.isLast) target.close();
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { liveFigures } from "../../../node/cli/output/live-figures.ts";
 import { startProgress, withShortfallNotes } from "../../../node/cli/output/progress.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { HOSTILE, SHOWN } from "../../support/controls.ts";
@@ -206,7 +207,7 @@ it("the reason is that of the last seconds, not that of most drops in the run", 
   assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\nrunning .*all VUs are busy/s);
 });
 
-it("an outage comes first in every display, stays after its end, and brings no advice to raise maxVUs", async () => {
+it("an outage comes first in every display, but only while it lasts, and brings no advice to raise maxVUs", async () => {
   const outage = { atSeconds: 0, seconds: 4, total: true };
   const during = { ...running([100, 0, 0, 0], { max_vus: 300 }), outages: [{ ...outage, ongoing: true }] };
   const { io, progress } = await terminal(24);
@@ -216,13 +217,11 @@ it("an outage comes first in every display, stays after its end, and brings no a
   for (const display of [progress, await startProgress(plain.stdout, plain), silent])
     for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
   progress.stop();
-  const [going, over] = ["has not answered", "did not answer"].map(
-    (verb) => `the target ${verb} for 4s, starting at 0s`,
-  );
+  const going = "the target has not answered for 4s, starting at 0s";
   const firstFigures = plain.stdout.text.match(/^running .*/gm).map((line) => /  ([^;]*)/.exec(line)[1]);
-  assert.deepEqual(firstFigures, [going, over]);
-  assert.equal(seen(io.stdout.text)[1], `  ${over}`);
-  assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped", over]);
+  assert.deepEqual(firstFigures, [going, "browse: 44890 iterations"]);
+  assert.doesNotMatch(seen(io.stdout.text).join("\n"), /not answer/);
+  assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped"]);
 });
 
 it("no line of a log has over 160 characters, and every problem is named with its figures", async () => {
@@ -279,4 +278,26 @@ it("a threshold without data is not said to hold", async () => {
   const thresholds = [{ metric: "http_req_failed", expression: "rate<0.01", ok: true, value: null, noData: true }];
   (await startProgress(io.stdout, io)).update({ ...summary, thresholds });
   assert.match(io.stdout.text, /thresholds have no data/);
+});
+
+it("the share of failed requests stands beside their own cause, summed over the endpoints", () => {
+  const failure = (name, kind, status, reason, count) => ({ name, kind, status, reason, count });
+  const lineOf = (...failures) => {
+    const requests = { ...summary.requests, total: 90, failed: 30 };
+    return liveFigures({ ...summary, requests, failures }, null)[2]
+      .map(({ text }) => text)
+      .join(", ");
+  };
+  assert.equal(
+    lineOf(failure("get", "missing_capture", 200, "wait", 60), failure("get", "status", 429, "Too Many Requests", 30)),
+    "33.33% of requests failed, most often status 429 Too Many Requests (get), and 60 times capture found nothing: wait (status 200) (get)",
+  );
+  assert.equal(
+    lineOf(
+      failure("default", "exception", 0, "Something went wrong.", 30),
+      failure("c", "status", 500, "", 12),
+      ...["a", "b"].map((name) => failure(name, "refused", 0, "ECONNREFUSED", 9)),
+    ),
+    "33.33% of requests failed, most often refused: ECONNREFUSED (a and 1 more)",
+  );
 });
