@@ -15,7 +15,6 @@ const MAX_NAMES = 3;
 const MAX_NAME_COLUMNS = 80;
 
 const ERROR_TEXTS: ReadonlyMap<string, string> = new Map([
-  ["refused", "refused connections"],
   ["reset", "closed connections"],
   ["timeout", "timeouts"],
   ["dns", "DNS errors"],
@@ -109,6 +108,7 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
     case "errors": {
       const which = `${total ? "every" : "some"} ${nounOf(summary)}${total ? "" : "s"}`;
       const to = endpoints && ` to ${endpoints}`;
+      if (detail === "refused") return `the target ${isNow ? "has refused" : "refused"} ${which}${to}`;
       return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${errorText(detail, summary)}`;
     }
     case "slow":

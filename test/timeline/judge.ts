@@ -34,7 +34,6 @@ export function faultsOf(causes, summary) {
     faults.push(...wrong.map((text) => `"${cause.what}" at ${cause.atS.toFixed(1)} s ${text}`));
   }
   faults.push(...[...unmatched].map(({ kind, atSeconds }) => `${kind} at ${atSeconds} s was not planted`));
-  if (process.env.NOV) return faults;
   return [...faults, ...wrongInVerdict(causes, summary)];
 }
 

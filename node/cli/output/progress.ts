@@ -12,7 +12,7 @@ import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { type Figure, liveFigures, liveName, periodFigure, periodStatus, shortfallText } from "./live-figures.ts";
-import { LiveShortfall } from "./live-shortfall.ts";
+import { shortfallOf } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
 const LINE_EVERY_MS = 5000;
@@ -71,7 +71,6 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
 
 /** Wraps another tool's progress display, and prints as notes what that cannot show: what happens, and why load is missing. */
 export function withShortfallNotes(progress: Progress): Progress {
-  const shortfall = new LiveShortfall();
   const said = new Set<string>();
   let saidPeriod = "";
   return {
@@ -80,7 +79,7 @@ export function withShortfallNotes(progress: Progress): Progress {
       const period = periodFigure(summary);
       if (period !== null && periodStatus(summary) !== saidPeriod) progress.note(printable(period.text));
       saidPeriod = periodStatus(summary);
-      const reason = shortfall.reasonOf(summary);
+      const reason = shortfallOf(summary);
       if (reason === null || said.has(reason)) return;
       said.add(reason);
       progress.note(printable(shortfallText(reason)));
@@ -99,7 +98,6 @@ class BarProgress implements Progress {
   readonly #byScenario = new Map<string, SingleBar>();
   readonly #figures: SingleBar[] = [];
   readonly #hasColour: boolean;
-  readonly #shortfall = new LiveShortfall();
 
   constructor(bars: MultiBar, stream: Io["stdout"], lines: LineProgress, hasColour: boolean) {
     this.#hasColour = hasColour;
@@ -132,7 +130,7 @@ class BarProgress implements Progress {
     const rows = [
       period === null ? [] : [period],
       summary.state === "scheduled" ? [] : [time],
-      ...liveFigures(summary, this.#shortfall.reasonOf(summary)),
+      ...liveFigures(summary, shortfallOf(summary)),
     ].filter((row) => row.length > 0);
     for (let i = 0; i < Math.max(rows.length, this.#figures.length); i++) {
       // Pass the format as a function, or cli-progress would treat braces in a name as placeholders.
@@ -173,7 +171,6 @@ class LineProgress implements Progress {
   readonly #stream: Io["stdout"];
   readonly #io: Io;
   readonly #everyMs: number;
-  readonly #shortfall = new LiveShortfall();
   #lastMs = Number.NEGATIVE_INFINITY;
   /** The run's state and any problems, as shown in the last line. If they change, a new line is printed at once. */
   #lastStatus: string | null = null;
@@ -188,7 +185,7 @@ class LineProgress implements Progress {
   update(summary: Summary): void {
     const nowMs = performance.now();
     const conditions = conditionsOf(summary);
-    const shortfall = this.#shortfall.reasonOf(summary);
+    const shortfall = shortfallOf(summary);
     const status = [summary.state, ...conditions, shortfall, periodStatus(summary)].join();
     if (status === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;

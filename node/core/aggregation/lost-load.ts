@@ -32,8 +32,10 @@ export function addLostLoad(periods: readonly Found[], input: TimelineInput): vo
   for (const [index, lostMs] of vuLedger?.lostMs.entries() ?? []) {
     if (lostMs === 0) continue;
     const interval = { fromMs: index * input.widthMs, untilMs: (index + 1) * input.widthMs };
-    const plannedPerMs = vuLedger!.plannedMs[index]! / Math.min(input.widthMs, input.elapsedMs - interval.fromMs);
-    const estimates = idle.map((one) => fractionOf(one, input) * plannedPerMs * overlapMs(reachOf(one), interval));
+    const vus = vuLedger!.plannedMs[index]! / Math.min(input.widthMs, input.elapsedMs - interval.fromMs);
+    // However few the VUs are, any agent may have had one.
+    const vusOf = (one: Found): number => Math.max(1, fractionOf(one, input) * vus);
+    const estimates = idle.map((one) => vusOf(one) * overlapMs(reachOf(one), interval));
     divided(lostMs, estimates, MAX_EXCESS).forEach((ms, i) => (idle[i]!.missedVuMs = (idle[i]!.missedVuMs ?? 0) + ms));
   }
 }

@@ -119,10 +119,12 @@ class Subject {
     const longMs = lengthOf(period) / 2;
     const agreed = this.agreed();
     const isStray = (one: Seen): boolean => lengthOf(one) >= longMs && !agreed.some((other) => overlap(one, other));
-    if (this.#countFrom(ANSWERS.overtaken, longMs) === 0 && !this.seen.some(isStray)) return false;
     const waiting = sum(this.seen.filter((one) => overlap(one, period)).map(({ requests }) => requests));
     const answers = this.#read<Counter>(ANSWERS.count)?.sum ?? 0;
-    const share = Math.max(1, this.#countFrom(ANSWERS.long, longMs) - waiting) / answers;
+    const others = this.#countFrom(ANSWERS.long, longMs) - waiting;
+    const isPoll = others >= Math.max(2, MIN_LATE_SHARE * answers);
+    if (!isPoll && this.#countFrom(ANSWERS.overtaken, longMs) === 0 && !this.seen.some(isStray)) return false;
+    const share = Math.max(1, others) / answers;
     return waiting > 0 && answers > 0 && answers * share ** waiting >= MIN_BY_CHANCE;
   }
 

@@ -47,7 +47,7 @@ export function targetPeriodsOf(input: TimelineInput): Found[] {
   return [
     ...unexplained,
     ...errors
-      .filter((one) => !(isTimeout(one) && isInSilence(one)))
+      .filter((one) => !(isTimeout(one) && silences.some((other) => overlap(one, other))))
       .map((one) => (explainsSilence(one) && isInSilence(one) ? { ...one, isOutage: true } : one)),
     ...slow,
   ];

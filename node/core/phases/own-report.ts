@@ -85,8 +85,9 @@ export class OwnReport {
     const metric = percent > 100 * BOTTLENECK_UTILIZATION ? PER_SECOND.busy : PER_SECOND.behind;
     const isBusy = verdict > 0 && percent > 100 * STRAINED_UTILIZATION;
     for (const problem of problems) this.#count(run, problem);
-    // An engine that has become busy was so for a part of the second before, as much as its load then shows.
-    if (isBusy) this.#count(run, { metric, fromMs: atMs - 1000 - 10 * this.#percent, untilMs: atMs });
+    // The load is that of the run's last whole second. The load before it shows how much of that second was busy too.
+    const untilMs = atMs - ((atMs - (run.control.startAtMs ?? atMs)) % 1000);
+    if (isBusy) this.#count(run, { metric, fromMs: untilMs - 1000 - 10 * this.#percent, untilMs });
     this.#percent = percent;
   }
 

@@ -1,32 +1,13 @@
-// Says why a run has failed: its crossed thresholds, its baselines, its failed requests and the generator's own delay.
+// Says why a run has failed: its baselines, its failed requests and its failed calls.
 
 import type { Baseline, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, figureName, sizeText } from "../change-view.ts";
 import { causeOf } from "../failures.ts";
 import { counted } from "../format.ts";
-import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { nounOf } from "../metrics.ts";
 import { rootOf, variableOf } from "../shared-causes.ts";
-import { isFailing } from "../state.ts";
-import { addedText } from "./own-delay.ts";
+import { errorCount } from "./counts.ts";
 import { plain, type Reason } from "./reason.ts";
-import { errorCount } from "./silence.ts";
-
-export function crossedText({ thresholds }: Summary): string {
-  const crossed = thresholds.filter(isFailing);
-  // Keep a zone selector in the name, or the threshold would seem to have failed in every zone.
-  const nameOf = (selector: string): string => (/[{,]zone:/.test(selector) ? selector : baseName(selector));
-  const names = [...new Set(crossed.map(({ metric }) => nameOf(metric)))].join(", ");
-  return crossed.length === 1
-    ? `${names} ${crossed[0]!.expression} crossed`
-    : `${crossed.length} thresholds crossed (${names})`;
-}
-
-export function crossedReasons(summary: Summary): Reason[] {
-  return summary.thresholds.filter(isFailing).map((one) => ({
-    text: `threshold ${one.metric} ${one.expression} crossed (${measuredText(one, summary)})`,
-    brief: crossedText(summary),
-  }));
-}
 
 export function baselineClause({ runs, worse, drift, blind }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
@@ -65,28 +46,6 @@ export function baselineReasons({ baseline }: Summary): Reason[] {
           : `${worse.length} figures are worse`,
     };
   });
-}
-
-const REQUEST_DURATION = /^(?:http|grpc)_req_(?:duration|latency)\b/;
-
-/** Returns a reason if the generator's own delay may have caused a threshold on a duration to fail. */
-export function ownDelay({ generator, thresholds }: Summary): Reason[] {
-  const { readDelay } = generator;
-  const ofTime = thresholds.filter((one) => isFailing(one) && /^\s*(?:p\(|avg|med|max)/.test(one.expression));
-  const areSpared = readDelay?.sparesDurations && ofTime.every(({ metric }) => REQUEST_DURATION.test(metric));
-  if (ofTime.length > 0 && readDelay !== undefined && !areSpared) return [inflation(generator)];
-  if (ofTime.length === 0 || generator.verdict !== "bottleneck") return [];
-  const text =
-    "the generator was overloaded, so the timings include its own delay; repeat the test with more CPU for it";
-  return [{ text, brief: "the generator was overloaded" }];
-}
-
-export function inflation(generator: Summary["generator"]): Reason {
-  const added = addedText(generator);
-  if (generator.readDelay?.sparesDurations)
-    return { text: `the generator may have added ${added}`, brief: "time to first byte may be inflated" };
-  const brief = "the generator inflated the timings";
-  return { text: `${brief}: it added ${added}`, brief };
 }
 
 export function failedRequests(summary: Summary): Reason[] {

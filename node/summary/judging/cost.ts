@@ -2,7 +2,7 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { counted } from "../format.ts";
-import { isHeldUpByTarget } from "./silence.ts";
+import { isHeldUpByTarget } from "./happened.ts";
 
 /** Agents are sized to use this part of their CPU. With more, iterations wait for each other and start late. */
 const MAX_CPU_FRACTION = 0.7;

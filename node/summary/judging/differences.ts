@@ -4,8 +4,8 @@ import { printable } from "../../common/printable.ts";
 import { BUILD_PYTHON_IMAGE } from "../../common/python-image.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { firstNames } from "../format.ts";
+import { isHeldUpByTarget } from "./happened.ts";
 import type { Reason } from "./reason.ts";
-import { isHeldUpByTarget } from "./silence.ts";
 
 type Kind = NonNullable<Summary["differences"]>[number]["kind"];
 

@@ -4,7 +4,7 @@ import { EXIT } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type Rule, RULES } from "./rules.ts";
 
-export interface Finding extends Pick<Rule, "topic" | "weight" | "label" | "explains"> {
+export interface Finding extends Pick<Rule, "topic" | "weight" | "label" | "explains" | "toldBy"> {
   readonly exitCode: number;
   readonly text: string;
   /** The short forms for the headline of a run that has not passed, and of one that has. `clause` may be empty. */

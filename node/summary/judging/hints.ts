@@ -3,7 +3,7 @@
 import { REASON } from "../../common/reasons.ts";
 import type { Failure, Summary } from "../../core/summary-type.ts";
 import { sentence } from "../words.ts";
-import { isHeldUpByTarget } from "./silence.ts";
+import { isHeldUpByTarget } from "./happened.ts";
 
 type Cause = Pick<Failure, "kind" | "status" | "reason">;
 

@@ -1,17 +1,18 @@
 // Finds the planned load that the generator failed to send, and explains it.
 
-import type { Summary } from "../../core/summary-type.ts";
+import type { Period, Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
 import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
-import { counted, duration, percent, trim } from "../format.ts";
+import { duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
-import { type LossCause, mainCause } from "./loss-causes.ts";
+import { briefName, periodsOf } from "../periods.ts";
+import { attemptsOf, errorCount } from "./counts.ts";
+import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happened.ts";
 import { starvation } from "./own-delay.ts";
-import { briefName, type Reason } from "./reason.ts";
-import { attemptsOf, errorCount, isHeldUpByTarget } from "./silence.ts";
+import type { Reason } from "./reason.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
@@ -26,48 +27,44 @@ const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
  */
 export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
 
-/** Beside a longer cause, the words "of the load" would push its end out of the verdict's line. */
-const MAX_CAUSE_COLUMNS = 22;
-
 /** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
-const LATE_LIMIT_ADVICE = "only stalled briefly, raise --late-limit so that iterations may start later";
+const LATE_LIMIT_ADVICE =
+  "if the generator only stalled briefly, raise --late-limit so that iterations may start later";
 
-const UNKNOWN_CAUSE =
-  "the cause is not known; an agent may have crashed, been cut off from the swarm, or run a release too old for the plan";
+/** A drop reason with more than this part of the missed iterations stands for all of them. */
+const MOSTLY = 0.9;
 
 const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
 
 const because = (what: string, detail: string, brief = what): Reason[] => [{ text: `${what}: ${detail}`, brief }];
 
-function unsent(fraction: number, text: string, cause: LossCause | null = null): Reason[] {
-  const share = `${percent(fraction)} of the load`;
-  if (cause === null) return [{ text, brief: `the generator did not send ${share}`, fraction }];
-  const brief = cause.isSole
-    ? `${cause.text}, so ${share} was not sent`
-    : `${cause.text.length > MAX_CAUSE_COLUMNS ? percent(fraction) : share} was not sent; main cause: ${cause.text}`;
-  return [{ text, brief, fraction }];
+function unsent(fraction: number, text: string, rest = ""): Reason[] {
+  return [{ text, brief: `${percent(fraction)} of the load was not sent${rest}`, fraction }];
 }
 
-/** Describes load that agents gave up at a limit. After the target's silence, the headline has room only for the share. */
+/** Describes load that agents gave up at a limit. */
 function shed(summary: Summary, fraction: number, text: string): Reason[] {
-  const share = `${percent(fraction)} of the load was not sent`;
-  if (!isHeldUpByTarget(summary))
-    return [
-      { text: `${text}; raise that limit, or use more agents`, brief: `agents were at a limit, so ${share}`, fraction },
-    ];
-  return [
-    { text: `${text}; requests that were waiting for the target pushed them to that limit`, brief: share, fraction },
-  ];
+  if (isHeldUpByTarget(summary))
+    return unsent(fraction, `${text}; requests that were waiting for the target pushed them to that limit`);
+  const brief = `agents were at a limit, so ${percent(fraction)} of the load was not sent`;
+  return [{ text: `${text}; raise that limit, or use more agents`, brief, fraction }];
 }
 
-/** Returns the end of a sentence about lost load, which gives its main cause and what to do. */
-function explained({ kind, isSole }: LossCause, { agents }: Summary): string {
-  const why = {
-    agents: `${counted(agents.lost, "agent")} crashed or lost contact with the swarm; see the agents' logs`,
-    quorum: "the agents had no quorum (they could not reach a majority of the swarm); see their logs",
-    cpu: "agents were short of CPU; give them more CPU",
-  }[kind];
-  return `${isSole ? "because" : "mainly because"} ${why}`;
+/** Ends the sentence `what` with the causes that the timeline has for `missed` iterations or VU-seconds of `all`. */
+function explained(
+  summary: Summary,
+  what: string,
+  [missed, all]: readonly [number, number],
+  amountOf: (period: Period) => number,
+): Reason {
+  const { because, unexplained } = causesOf(summary, missed, amountOf);
+  // These have no time in the timeline, and are reasons of their own.
+  const isTold = [refusals, emptyZones, crashedThreads, exhaustedData].some((find) => find(summary).length > 0);
+  const rest = isTold ? "" : unexplainedText(unexplained);
+  const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
+  const guess = rest === "" ? "" : `; an agent may run an older release, which records no causes${blocked}`;
+  const advice = because === "" && !isTold ? "; see the agents' logs" : "";
+  return unsent(missed / all, `${what}${because && `, ${because}`}${rest}${guess}${advice}`, rest)[0]!;
 }
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
@@ -94,14 +91,16 @@ export function shortfallsOf(summary: Summary): Reason[] {
   const isFinished = summary.state === "finished";
   if (isFinished && summary.startedAt === null)
     return because("the run never started", "too few agents joined; check them with `loadswarm status`");
+  const shares = [missedIterations, lostVuTime, starvedVus, unsentRequests]
+    .flatMap((find) => find(summary))
+    .sort((a, b) => (b.fraction ?? 1) - (a.fraction ?? 1));
   const reasons = [
     ...refusals(summary),
     ...emptyZones(summary),
     ...crashedThreads(summary),
     ...exhaustedData(summary),
-    ...[...missedIterations(summary), ...lostVuTime(summary), ...starvedVus(summary), ...unsentRequests(summary)].sort(
-      (a, b) => (b.fraction ?? 1) - (a.fraction ?? 1),
-    ),
+    // A headline has only the largest share, because two figures for "the load" would seem to contradict each other.
+    ...shares.map((one) => ({ ...one, brief: shares[0]!.brief })),
   ];
   const isEmpty = isFinished && summary.iterations.started === 0 && !summary.stoppedByTest;
   return reasons.length === 0 && isEmpty
@@ -157,7 +156,7 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
 }
 
 function missedIterations(summary: Summary): Reason[] {
-  const { iterations, generator, state, refusals } = summary;
+  const { iterations, generator, state } = summary;
   const { scheduled, lost } = iterations;
   // A run that was ended early drops its remaining iterations on purpose.
   const isExcused = (reason: string): boolean =>
@@ -173,30 +172,18 @@ function missedIterations(summary: Summary): Reason[] {
   if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
   const share = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)})`;
   const reason = `${share} were dropped or lost by the generator`;
-  if (refusals?.length) return unsent(missed / scheduled, reason);
+  if (summary.refusals?.length) return unsent(missed / scheduled, reason);
   if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
     return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
-  if (2 * (iterations.dropped["no_connection"] ?? 0) > missed)
+  if ((iterations.dropped["no_connection"] ?? 0) > MOSTLY * missed)
     return shed(
       summary,
       missed / scheduled,
-      `${share} were dropped or lost, because agents were ${AT_LIMIT} (the run's log says which)`,
+      `${share} were dropped, because agents were ${AT_LIMIT} (the run's log says which)`,
     );
-  const cause = mainCause(summary, {
-    dropped,
-    lost,
-    loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
-  });
+  const found = explained(summary, `${share} were dropped or lost`, [missed, scheduled], missedIn);
   const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
-  if (cause !== null) {
-    const text = `${share} were dropped or lost, ${explained(cause, summary)}`;
-    return unsent(missed / scheduled, isMostlyLate ? `${text}; if the generator ${LATE_LIMIT_ADVICE}` : text, cause);
-  }
-  const advice = isMostlyLate
-    ? `; it could not start them in time, so give it more CPU; if it ${LATE_LIMIT_ADVICE}`
-    : "";
-  const unknown = lost > dropped ? `; ${UNKNOWN_CAUSE}` : "";
-  return unsent(missed / scheduled, reason + (advice || `${unknown}; see the agents' logs`));
+  return [isMostlyLate ? { ...found, text: `${found.text}; ${LATE_LIMIT_ADVICE}` } : found];
 }
 
 function lostVuTime(summary: Summary): Reason[] {
@@ -216,26 +203,12 @@ function lostVuTime(summary: Summary): Reason[] {
   }
   // A VU waits when a `unique` data table has no row left, so that table is the likely cause, and not the agents.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
-  const reason = `${share} were lost by the generator`;
-  if (refusals?.length) return unsent(fraction, reason);
-  const cause = mainCause(summary, {
-    dropped: 0,
-    lost: lostSeconds,
-    loadIn: ({ plannedVUs = 0, lostVUs = 0 }) => [plannedVUs, lostVUs],
-  });
+  if (refusals?.length) return unsent(fraction, `${share} were lost by the generator`);
   const isAtLimit = (summary.iterations.dropped["no_connection"] ?? 0) + errorCount(summary, "generator") > 0;
-  if (agents.lost === 0 && (isAtLimit || (cause === null && isHeldUpByTarget(summary))))
-    return shed(
-      summary,
-      fraction,
-      `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (the run's log says which)`,
-    );
-  if (cause !== null) return unsent(fraction, `${share} were lost, ${explained(cause, summary)}`, cause);
-  const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
-  return unsent(
-    fraction,
-    `${reason}; ${UNKNOWN_CAUSE}; agents may also have been ${AT_LIMIT}${blocked}; see their logs`,
-  );
+  if (isAtLimit && !periodsOf(summary).some(({ kind }) => kind === "agent_lost" || kind === "no_quorum"))
+    return shed(summary, fraction, `${share} were lost, because agents were ${AT_LIMIT} (the run's log says which)`);
+  const amountOf = ({ missedVuSeconds = 0 }: Period): number => missedVuSeconds;
+  return [explained(summary, `${share} were lost`, [lostSeconds, plannedSeconds], amountOf)];
 }
 
 export function hasRunOutOfResources(summary: Summary): boolean {

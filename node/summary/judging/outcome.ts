@@ -1,6 +1,7 @@
 // Says in a few words how a run went, for the heading of a report.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { periodsOf } from "../periods.ts";
 import { hasEnded, lacksData, stateText } from "../state.ts";
 import { decidingOf, warningsOf } from "./findings.ts";
 
@@ -35,6 +36,7 @@ function outcomeOfPass(summary: Summary): Outcome {
   const isJudged = (summary.verdict !== "none" && hasData) || summary.baseline?.result === "passed";
   const text = isJudged ? "passed" : "finished";
   const topics = warningsOf(summary).map(({ topic }) => topic);
-  if (topics.length === 0) return { text, tone: isJudged ? "good" : "" };
+  if (topics.length === 0 && !periodsOf(summary).some(({ side }) => side === "target"))
+    return { text, tone: isJudged ? "good" : "" };
   return { text: `${text} ${topics.includes("load changed") ? "at a changed load" : "with warnings"}`, tone: "warn" };
 }

@@ -4,7 +4,8 @@ import type { Summary } from "../../core/summary-type.ts";
 import { MAX_PACING_ERROR_MS } from "../../metrics/self-diagnosis.ts";
 import { duration } from "../format.ts";
 import { hasTooFewVus } from "./cost.ts";
-import { isHeldUpByTarget } from "./silence.ts";
+import { isHeldUpByTarget } from "./happened.ts";
+import type { Reason } from "./reason.ts";
 
 /** VUs count as starved if the generator did not get to run for this part of their time. The estimate is too rough for less. */
 const MIN_STARVED_FRACTION = 0.5;
@@ -26,6 +27,14 @@ export function addedText({ addedDelay, readDelay }: Summary["generator"]): stri
   const atP95 = addedDelay["p(95)"] === 0 ? "" : `${wholeMs(addedDelay["p(95)"])} to p(95) and `;
   const of = readDelay?.sparesDurations ? " of the time to first byte or event" : "";
   return `up to ${atP95}${wholeMs(addedDelay["p(99)"])} to p(99)${of}`;
+}
+
+export function inflation(generator: Summary["generator"]): Reason {
+  const added = addedText(generator);
+  if (generator.readDelay?.sparesDurations)
+    return { text: `the generator may have added ${added}`, brief: "time to first byte may be inflated" };
+  const brief = "the generator inflated the timings";
+  return { text: `${brief}: it added ${added}`, brief };
 }
 
 /** Returns the verdict on the generator, with the size of each error that has led to it. */
@@ -51,7 +60,7 @@ export function timingText({ generator: { timing } }: Summary): string[] {
 }
 
 export function inflatedTimings(summary: Summary): string[] {
-  const { generator, requests } = summary;
+  const { generator } = summary;
   const { readDelay, timing } = generator;
   if (readDelay === undefined) return [];
   if (readDelay.sparesDurations)
@@ -61,8 +70,12 @@ export function inflatedTimings(summary: Summary): string[] {
     ];
   const where = timing === "kernel" ? " in handshakes, uploads, large bodies or shared connections" : "";
   const more = hasTooFewVus(summary) ? "a higher maxVUs and more cores" : "more cores or agents";
+  // A script's streams and WebSockets are timed, but are no requests.
+  const all = summary.requests.total;
+  const share =
+    readDelay.requests <= all ? `${readDelay.requests} of ${all} requests` : `${readDelay.requests} responses`;
   return [
-    `the generator was busy or paused and held up ${readDelay.requests} of ${requests.total} requests${where}, which added ` +
+    `the generator was busy or paused and held up ${share}${where}, which added ` +
       `${addedText(generator)}; this is not the target's time, so give the test ${more}`,
   ];
 }

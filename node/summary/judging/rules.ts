@@ -1,28 +1,22 @@
 // Lists the rules of the verdict, the most serious first. The manual's list is generated from this table.
 
 import { EXIT } from "../../common/errors.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { Period, Summary } from "../../core/summary-type.ts";
 import { listedAgentsText } from "../agents.ts";
 import { onOneLine, withoutPrefix } from "../failures.ts";
 import { counted, duration } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { nounOf } from "../metrics.ts";
+import { briefName } from "../periods.ts";
 import { hasOnlyWarmedUp } from "../warm-up.ts";
-import {
-  baselineClause,
-  baselineReasons,
-  crossedReasons,
-  failedCalls,
-  failedRequests,
-  inflation,
-  ownDelay,
-} from "./causes.ts";
+import { baselineClause, baselineReasons, failedCalls, failedRequests } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
+import { HAPPENED, periodReasons } from "./happened.ts";
 import { hasLostTeardown, hasRunOutOfResources, shortfallsOf } from "./missing-load.ts";
 import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
-import { bursts, inflatedTimings } from "./own-delay.ts";
-import { briefName, plain, type Reason } from "./reason.ts";
-import { errorCount, outageReasons, silenceOf } from "./silence.ts";
+import { bursts, inflatedTimings, inflation } from "./own-delay.ts";
+import { plain, type Reason } from "./reason.ts";
+import { crossedReasons, ownDelay } from "./thresholds.ts";
 import { allFailed, mostlyUnanswered, throwingScenarios, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
 
@@ -54,6 +48,8 @@ export interface Rule {
   readonly isNamed?: true;
   /** The later findings that this one explains, so that they are no reasons of their own. */
   readonly explains?: readonly Weight[];
+  /** A headline that names a period of this kind leaves the finding out, unless it has decided the run. */
+  readonly toldBy?: Period["kind"];
 }
 
 const UNTESTED = ["untested"] as const;
@@ -113,23 +109,6 @@ const OF_EXIT_CODES: readonly Rule[] = [
     explains: [...EVERYTHING, "cause"],
   },
   warns("no quorum", "The run is active, and its agent cannot reach a majority.", warnings.noQuorum),
-  {
-    ...warns(
-      "outage",
-      "The target or an endpoint [answered nothing for seconds](results/failures.md#outages).",
-      outageReasons,
-    ),
-    weight: "cause",
-  },
-  {
-    ...warns(
-      "no answer",
-      "Without an outage, requests [got no answer](results/failures.md#a-target-that-hangs) and cost load.",
-      silenceOf,
-    ),
-    weight: "cause",
-    explains: UNTESTED,
-  },
   {
     topic: "differs from a local run",
     when: "The agents [lack something](files-and-variables.md) that the test has on your machine.",
@@ -221,7 +200,7 @@ const OF_EXIT_CODES: readonly Rule[] = [
   },
   {
     topic: "own delay",
-    when: "A threshold on a time was crossed, and the generator added to the times.",
+    when: "A threshold on a time was crossed, and the generator may have added at least half of the excess.",
     weight: "cause of failure",
     find: ownDelay,
   },
@@ -245,10 +224,7 @@ const OF_CAUSES: readonly Rule[] = [
     topic: "requests failed",
     when: "Requests failed. As in k6, that alone changes no exit code.",
     weight: "cause of failure",
-    find: onlyIf(
-      (one) => silenceOf(one).length === 0 || errorCount(one, "timeout") < one.requests.failed,
-      failedRequests,
-    ),
+    find: failedRequests,
     explains: UNTESTED,
   },
   {
@@ -291,6 +267,7 @@ const OF_CAUSES: readonly Rule[] = [
     weight: "cause",
     isNamed: true,
   },
+  { topic: HAPPENED, when: "The [timeline](results/timeline.md) has periods.", weight: "cause", find: periodReasons },
 ];
 
 const doubt = (topic: string, when: string, textOf: (summary: Summary) => string | false): Rule => ({
@@ -301,12 +278,22 @@ const doubt = (topic: string, when: string, textOf: (summary: Summary) => string
 });
 
 const DOUBTS: readonly Rule[] = [
-  doubt("agents lost", "Agents were lost.", ({ agents: { lost } }) => lost > 0 && `${counted(lost, "agent")} lost`),
-  doubt(
-    "overloaded",
-    "The generator was the `bottleneck` at times.",
-    ({ generator }) => generator.verdict === "bottleneck" && "the generator was overloaded",
-  ),
+  {
+    ...doubt(
+      "agents lost",
+      "Agents were lost.",
+      ({ agents: { lost } }) => lost > 0 && `${counted(lost, "agent")} lost`,
+    ),
+    toldBy: "agent_lost",
+  },
+  {
+    ...doubt(
+      "overloaded",
+      "The generator was the `bottleneck` at times.",
+      ({ generator }) => generator.verdict === "bottleneck" && "the generator was overloaded",
+    ),
+    toldBy: "overloaded",
+  },
   doubt("checks failed", "Checks failed.", ({ checks }) => {
     const count = Object.values(checks).filter(({ fails }) => fails > 0).length;
     return count > 0 && `${counted(count, "check")} failed`;

@@ -8,8 +8,8 @@ import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { measuredIterations, measuredPoints } from "../warm-up.ts";
 import { failedCalls, failedRequests } from "./causes.ts";
+import { attemptsOf } from "./counts.ts";
 import { advised, plain, type Reason } from "./reason.ts";
-import { attemptsOf } from "./silence.ts";
 
 const DEBUG = "`loadswarm debug` shows one iteration step by step";
 const CHECK_TARGET = "check that the target runs, and that the agents can reach it";

@@ -1,24 +1,23 @@
 // Says whether a run passed and why not. Every report opens with this verdict, and it agrees with the exit code.
 
 import { EXIT } from "../../common/errors.ts";
-import { printable } from "../../common/printable.ts";
-import type { Outcome, Summary } from "../../core/summary-type.ts";
-import { widthOf } from "../columns.ts";
+import type { Outcome, Period, Summary } from "../../core/summary-type.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
-import { withoutOutageStart } from "../outages.ts";
-import { hasEnded, hasHeld, isFailing, lacksData, stateText } from "../state.ts";
-import { baselineClause, crossedText } from "./causes.ts";
+import { periodsOf } from "../periods.ts";
+import { hasEnded, hasHeld, lacksData, stateText } from "../state.ts";
+import { baselineClause } from "./causes.ts";
 import { exitCode, type Finding, findingsOf, type Warning, warningsOf } from "./findings.ts";
+import { HAPPENED, headlinePeriods } from "./happened.ts";
 import type { Weight } from "./rules.ts";
 import { NO_REQUEST } from "./untested.ts";
 
 export interface Verdict {
   readonly word: "PASSED" | "FAILED" | "INCOMPLETE";
   readonly tone: "good" | "warn" | "bad";
-  /** The reasons why the run did not pass, the most serious first. */
+  /** The reasons why the run did not pass, the most serious first. Reports list the periods of the timeline themselves. */
   readonly reasons: readonly string[];
-  /** The text after `word`. It gives the reasons, or the evidence if the run passed. It is never cut off. */
+  /** The text after `word`: what decided the run, or the evidence if it passed, and then its most serious periods. */
   readonly headline: string;
   /** True if the headline leaves out reasons or their details. */
   readonly isShortened: boolean;
@@ -33,8 +32,9 @@ const INCOMPLETE: readonly number[] = [
   EXIT.interrupted,
 ];
 
-/** A headline leaves out details and lesser reasons to fit this width. Its main reason stays whole, however long. */
-const LINE_COLUMNS = 80;
+/** A headline has this many reasons, or this many doubts if the run has passed. Lesser ones follow in the report. */
+const MAX_HEADLINE_REASONS = 3;
+const MAX_HEADLINE_DOUBTS = 2;
 /** The banner of a page lists this many reasons. The table of thresholds has the rest. */
 const MAX_BANNER_REASONS = 10;
 
@@ -49,13 +49,14 @@ export function withOutcome(summary: Summary, code = exitCode(summary), reasons:
   const isIncomplete = INCOMPLETE.includes(code) && has("decides");
   const ofZero = summary.partial || has("untested") ? "incomplete" : "passed";
   const result = code === EXIT.pass ? ofZero : isIncomplete ? "incomplete" : "failed";
-  const own = reasonsAmong(findings, result);
-  // An outage comes even before the tool's reasons, because it is likely to have caused them.
-  const at = own[0]?.topic === "outage" ? own.findLastIndex(({ topic }) => topic === "outage") + 1 : 0;
-  const all = result === "passed" ? [] : own.map(({ text }) => text).toSpliced(at, 0, ...reasons);
-  const isExplained = result === "failed" ? all.slice(at).some((text) => text !== NO_REQUEST) : all.length > 0;
-  if (result !== "passed" && !isExplained) all.splice(at, 0, `the test set the exit code ${code}`);
-  return { ...summary, outcome: { result, exitCode: code, reasons: all } };
+  if (result === "passed") return { ...summary, outcome: { result, exitCode: code, reasons: [] } };
+  const { periods = [], own = [] } = Object.groupBy(reasonsAmong(findings, result), ({ topic }) =>
+    topic === HAPPENED ? "periods" : "own",
+  );
+  const all = [...reasons, ...own.map(({ text }) => text)];
+  const isExplained = result === "failed" ? all.some((text) => text !== NO_REQUEST) : all.length > 0;
+  if (!isExplained) all.unshift(`the test set the exit code ${code}`);
+  return { ...summary, outcome: { result, exitCode: code, reasons: [...all, ...periods.map(({ text }) => text)] } };
 }
 
 /** Returns the findings that say why a run has not passed. Each cause is named once. */
@@ -79,7 +80,7 @@ function currentOutcome(summary: Summary): Outcome | undefined {
   // Another tool's judgement changes the exit code or adds reasons, and cannot be worked out again.
   const own = withOutcome(summary).outcome;
   const isOwn = own?.result === stored.result && own.exitCode === stored.exitCode;
-  return isOwn && own.reasons.length === stored.reasons.length ? own : stored;
+  return isOwn && (summary.timeline === undefined || own.reasons.length === stored.reasons.length) ? own : stored;
 }
 
 export function verdictOf(summary: Summary): Verdict {
@@ -88,18 +89,30 @@ export function verdictOf(summary: Summary): Verdict {
     const headline = `the run is still ${stateText(summary)}`;
     return { word: "INCOMPLETE", tone: "warn", reasons: [headline], headline, isShortened: false };
   }
-  const { result, reasons } = outcome;
+  const { result } = outcome;
   if (result === "passed") return passed(summary);
-  const word = result === "failed" ? "FAILED" : "INCOMPLETE";
-  const candidates = [reasons.join("; "), ...shortHeadlines(summary, outcome)];
-  const headline = candidates.find((text) => fits(word, text)) ?? candidates.at(-1)!;
+  const findings = new Map(findingsOf(summary).map((one) => [one.text, one]));
+  const own = outcome.reasons.filter((text) => findings.get(text)?.topic !== HAPPENED);
+  const isLoadMissing = own.some((text) => findings.get(text)?.topic === "rate not met");
+  const { named, clauses } = headlinePeriods(summary, isLoadMissing);
+  const briefs = own.flatMap((text, i) => {
+    const finding = findings.get(text);
+    return i > 0 && isToldBy(named, finding) ? [] : (finding?.brief ?? text);
+  });
+  const headline = [...[...new Set(briefs)].slice(0, MAX_HEADLINE_REASONS), ...clauses].join("; ");
+  // Without a timeline, only the stored reasons say why load is missing.
+  const reasons = isLoadMissing && summary.timeline === undefined ? (summary.outcome?.reasons ?? own) : own;
   return {
-    word,
+    word: result === "failed" ? "FAILED" : "INCOMPLETE",
     tone: result === "failed" ? "bad" : "warn",
     reasons,
     headline,
-    isShortened: headline !== candidates[0],
+    isShortened: reasons.some((text) => !headline.includes(text)),
   };
+}
+
+function isToldBy(periods: readonly Period[], finding: Finding | undefined): boolean {
+  return periods.some(({ kind }) => kind === finding?.toldBy);
 }
 
 /**
@@ -121,37 +134,16 @@ export function bannerOf(
   };
 }
 
-function fits(word: Verdict["word"], headline: string): boolean {
-  return widthOf(printable(`${word}: ${headline}`)) <= LINE_COLUMNS;
-}
-
-/** Returns headlines for the reasons, from longest to shortest. The last has only the most serious reason. */
-function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[] {
-  // Earlier releases stored the same regressions with the runs in front, and 0.6 with more digits in their percentages.
-  const keyOf = (text: string): string =>
-    /^(?:worse than the baseline(?: \(runs? [^)]*\))?: )?(.* went from \S+ to [^\s,;]+)/s.exec(text)?.[1] ?? text;
-  const briefs = new Map(reasonsAmong(findingsOf(summary), result).map(({ text, brief }) => [keyOf(text), brief]));
-  const all = [...new Set(reasons.map((text) => briefs.get(keyOf(text)) ?? text))];
-  const [named, count] = [
-    crossedText(summary),
-    `${counted(summary.thresholds.filter(isFailing).length, "threshold")} crossed`,
-  ];
-  return all.flatMap((_, dropped) => {
-    const kept = all.slice(0, all.length - dropped);
-    const short = kept.map((text) => (text === named ? count : text)).join("; ");
-    return [kept.join("; "), short, ...(kept.length > 1 ? [withoutOutageStart(short, summary)] : [])];
-  });
-}
-
 /** Returns the verdict of a passed run. It is amber if there are warnings, or problems in a run without thresholds. */
 function passed(summary: Summary): Verdict {
   const { thresholds, requests, baseline } = summary;
   const held = thresholds.filter(hasHeld).length;
   const empty = thresholds.filter(lacksData).length;
   const findings = findingsOf(summary);
-  // What causes failures comes before the failures, because the line may have room for only one of them.
+  const { named, clauses } = headlinePeriods(summary, false);
+  // What causes failures comes before the failures, because the line has only the first doubts.
   const ordered = findings.toSorted((a, b) => Number(b.weight === "cause") - Number(a.weight === "cause"));
-  const doubts = new Set(ordered.map(({ clause }) => clause).filter((clause) => clause !== ""));
+  const doubts = new Set(ordered.flatMap((one) => (one.clause === "" || isToldBy(named, one) ? [] : one.clause)));
   const share = held === thresholds.length ? "" : `${held} of `;
   const rest = empty === 0 ? "" : `, ${empty} had no data`;
   const limits = thresholds.length === 0 ? [] : [`${share}${counted(thresholds.length, "threshold")} held${rest}`];
@@ -159,30 +151,20 @@ function passed(summary: Summary): Verdict {
     limits.push(baselineClause(baseline));
     doubts.delete(baselineClause(baseline));
   }
+  const isClean = doubts.size === 0 && clauses.length === 0;
   const parts = [
     limits.join("; ") || "no thresholds were set",
-    ...(doubts.size > 0 || requests.total === 0
-      ? doubts
-      : [`${counted(requests.total, nounOf(summary))}, none failed`]),
+    ...clauses,
+    ...[...doubts].slice(0, MAX_HEADLINE_DOUBTS),
+    ...(isClean && requests.total > 0 ? [`${counted(requests.total, nounOf(summary))}, none failed`] : []),
   ];
-  // An outage comes even before the thresholds, which may hold although the target was down.
-  const outage = findings.find(({ topic }) => topic === "outage");
-  if (outage !== undefined && limits.length === 0) parts.push(parts.shift()!);
-  if (outage !== undefined) parts.unshift(...parts.splice(parts.indexOf(outage.clause), 1));
-  // The first doubt stays even if the line gets longer, or the run would seem to have passed without any.
-  const needed = 1 + parts.findIndex((part) => doubts.has(part) || part === outage?.clause);
-  const line = (): string => {
-    const whole = parts.join("; ");
-    return parts.length === 1 || fits("PASSED", whole) ? whole : withoutOutageStart(whole, summary);
-  };
-  while (parts.length > Math.max(1, needed) && !fits("PASSED", line())) parts.pop();
-  const isSure =
-    held === thresholds.length && findings.every(({ warning }) => warning === null) && (held > 0 || doubts.size === 0);
+  const hasWarning = periodsOf(summary).length > 0 || findings.some(({ warning }) => warning !== null);
+  const isSure = held === thresholds.length && !hasWarning && (held > 0 || isClean);
   return {
     word: "PASSED",
     tone: isSure ? "good" : "warn",
     reasons: [],
-    headline: line(),
+    headline: parts.join("; "),
     isShortened: false,
   };
 }

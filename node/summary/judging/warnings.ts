@@ -11,8 +11,9 @@ import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
+import { attemptsOf } from "./counts.ts";
+import { isHeldUpByTarget } from "./happened.ts";
 import { MAX_MISSED_FRACTION, PLAN_LIMIT_REASONS } from "./missing-load.ts";
-import { attemptsOf, isHeldUpByTarget } from "./silence.ts";
 
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);

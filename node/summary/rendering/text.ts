@@ -9,11 +9,12 @@ import { packed, UNWRAPPED, wrapped } from "../columns.ts";
 import { movedLines } from "../comparing/moved.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "../format.ts";
-import { crossedReasons } from "../judging/causes.ts";
 import { warningsOf, warningText } from "../judging/findings.ts";
+import { HAPPENED, periodReasons } from "../judging/happened.ts";
 import { adviceFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { generatorText, timingText } from "../judging/own-delay.ts";
+import { crossedReasons } from "../judging/thresholds.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import { absentHeader } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
@@ -93,7 +94,9 @@ export function reasonsText(summary: Summary): string {
   const { word, reasons } = verdictOf(summary);
   const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
   const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
-  const all = word === "PASSED" ? unsent.map(warningText) : reasons.map((text) => `${start}: ${text}`);
+  const happened = periodReasons(summary).map(({ text }) => warningText({ topic: HAPPENED, text }));
+  const all =
+    word === "PASSED" ? unsent.map(warningText) : [...reasons.map((text) => `${start}: ${text}`), ...happened];
   const style = styleOf(false, false, false);
   const listed = select(all, style.limit);
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");

@@ -3,6 +3,7 @@
 package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.management.ManagementFactory;
 import java.lang.reflect.Field;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
@@ -25,6 +26,8 @@ final class User {
   private static final int WAIT_MS = 20;
   /** A thread counts as blocked after waiting this long for a row. The rows of a thread that has moved come sooner. */
   private static final int BLOCKED_MS = 3000;
+  /** A younger sample may still be connecting or sending, which is no sign that the target is alive. */
+  private static final int MIN_AGE_MS = 1000;
   private static final Field IS_RUNNING = FieldUtils.getField(JMeterThread.class, "running", true);
 
   final Group group;
@@ -49,7 +52,11 @@ final class User {
   private volatile boolean isCutOff;
   private boolean isSampling;
   private String samplerName;
+  private boolean isHttp;
   private double sampleStartMs;
+  /** When the sample's bytes last moved, and the thread's CPU time at the latest look, which is 0 before the first. */
+  private double movedMs;
+  private long cpuNs;
   private boolean hasSampledInLoop;
   private volatile boolean hasStarted;
   private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
@@ -138,9 +145,16 @@ final class User {
     return taken;
   }
 
-  /** Adds the sample that the thread waits for to `waitedMs`, which has the longest wait for each name. */
-  synchronized void noteWait(Map<String, Double> waitedMs, double nowMs) {
-    if (isSampling && !isCutOff) waitedMs.merge(Results.clipped(samplerName), nowMs - sampleStartMs, Math::max);
+  /**
+   * Returns the name of the sample that the thread waits for, with the time for which it has stood still, or with 0 if it is
+   * moving now. A thread that waits for an HTTP response uses CPU time only when bytes move.
+   */
+  synchronized Optional<List<Object>> waiting(double nowMs) {
+    if (!isSampling || isCutOff || nowMs - sampleStartMs < MIN_AGE_MS) return Optional.empty();
+    long beforeNs = cpuNs;
+    cpuNs = isHttp ? ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.getId()) : 0;
+    if (beforeNs > 0 && cpuNs != beforeNs) movedMs = nowMs;
+    return Optional.of(List.of(Results.clipped(samplerName), nowMs - movedMs));
   }
 
   boolean isBlocked() {
@@ -264,7 +278,10 @@ final class User {
         hasSampledInLoop = true;
         isSampling = !(sampler instanceof TestAction);
         samplerName = sampler.getName();
+        isHttp = sampler.getClass().getSimpleName().startsWith("HTTPSampler");
         sampleStartMs = Link.nowMs();
+        movedMs = sampleStartMs;
+        cpuNs = 0;
       }
     }
 

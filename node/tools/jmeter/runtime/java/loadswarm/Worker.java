@@ -24,6 +24,8 @@ final class Worker {
   private static final int BATCH_MS = 250;
   /** Threads are interrupted this long before the agent would kill the process. They then have half of it to end. */
   private static final int CLOSING_MS = 1500;
+  /** A batch lists this many of the samples that wait for the target. More would only make it larger. */
+  private static final int MAX_WAITING_LISTED = 1000;
   /** The process counts as saturated if its threads spend this fraction of their time waiting for a CPU core. */
   private static final double MAX_WAITING = 0.2;
   /** If threads outlast the end by this much, the other agents are asked whether "Stop Test Now" was the cause. */
@@ -407,9 +409,8 @@ final class Worker {
     var uses = Uses.drain(phase == null ? isLoadOver || idleVersion >= 0 : steps.isEmpty());
     if (uses != null) batch.put("uses", uses);
     batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
-    Map<String, Double> waitedMs = new HashMap<>();
-    for (Group group : script.load) for (User user : group.users.values()) user.noteWait(waitedMs, nowMs);
-    batch.put("waiting", waitedMs.entrySet().stream().map(wait -> List.of(wait.getKey(), wait.getValue())).toList());
+    var users = script.load.stream().flatMap(group -> group.users.values().stream());
+    batch.put("waiting", users.flatMap(user -> user.waiting(nowMs).stream()).limit(MAX_WAITING_LISTED).toList());
     Link.send(batch);
   }
 

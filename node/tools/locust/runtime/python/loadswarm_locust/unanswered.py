@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import math
 import time
-from typing import Any, Iterable, Sequence
+from typing import Any, Iterable, NamedTuple, Sequence
+from weakref import WeakKeyDictionary
 
 MIN_WAIT_MS = 2000
 TIMES_THE_SLOWEST = 2
@@ -16,6 +17,8 @@ MIN_WAIT_WITHOUT_ANSWER_MS = 5000
 
 #: Each batch reads the stacks of this many users. More would take the process's time from its users.
 MAX_USERS_READ = 50
+#: A younger request may still be connecting or sending, which is no sign that the target is alive.
+MIN_AGE_MS = 1000
 
 ERROR = "Timeout('still unanswered when its user was stopped')"
 
@@ -43,16 +46,50 @@ class Answers:
         return waited_ms > max(MIN_WAIT_MS, TIMES_THE_SLOWEST * self._max_ms, TIMES_THE_MEAN * mean_ms)
 
 
+class Sight(NamedTuple):
+    """Where a request stood at a look. Each read and write of its socket has a frame of its own."""
+
+    request: Any
+    innermost: Any
+    at_ms: float
+    moved_at_ms: float
+
+
 class Waiting:
     """Names some of the requests in flight, so that the agent notices a target that hangs before they time out."""
 
     def __init__(self) -> None:
         self._unread: list[Any] = []
+        self._sights: WeakKeyDictionary[Any, Sight] = WeakKeyDictionary()
 
     def among(self, greenlets: Iterable[Any]) -> list[tuple[str, float]]:
         self._unread = self._unread or list(greenlets)
         taken, self._unread = self._unread[:MAX_USERS_READ], self._unread[MAX_USERS_READ:]
-        return [(str(name), ms) for _, name, ms in filter(None, map(request_of, taken)) if ms >= MIN_WAIT_MS]
+        return list(filter(None, map(self._look_at, taken)))
+
+    def _look_at(self, greenlet: Any) -> tuple[str, float] | None:
+        """Returns a request's name with the time for which it has stood still, or with 0 if it is moving now."""
+        before = self._sights.pop(greenlet, None)
+        found = request_of(greenlet)
+        if found is None or found[2] < MIN_AGE_MS:
+            return None
+        _, name, age_ms = found
+        request = _request_frame(greenlet)
+        if before is None or before.request is not request:
+            before = Sight(request, greenlet.gr_frame, age_ms, 0)
+        has_moved = before.innermost is not greenlet.gr_frame
+        moved_at_ms = age_ms if has_moved else before.moved_at_ms
+        self._sights[greenlet] = Sight(request, greenlet.gr_frame, age_ms, moved_at_ms)
+        if has_moved:
+            return (str(name), 0) if age_ms - before.at_ms < MIN_AGE_MS else None
+        return (str(name), age_ms - moved_at_ms) if age_ms - moved_at_ms >= MIN_WAIT_MS else None
+
+
+def _request_frame(greenlet: Any) -> Any:
+    frame = greenlet.gr_frame
+    while frame is not None and not (frame.f_code.co_name == "request" and frame.f_globals.get("__name__") in _CLIENTS):
+        frame = frame.f_back
+    return frame
 
 
 def request_of(greenlet: Any) -> tuple[str, str, float] | None:
@@ -60,9 +97,7 @@ def request_of(greenlet: Any) -> tuple[str, str, float] | None:
 
     It reads the greenlet's stack, because a wrapper around the clients would slow down every request.
     """
-    frame = greenlet.gr_frame
-    while frame is not None and not (frame.f_code.co_name == "request" and frame.f_globals.get("__name__") in _CLIENTS):
-        frame = frame.f_back
+    frame = _request_frame(greenlet)
     if frame is None:
         return None
     values = frame.f_locals

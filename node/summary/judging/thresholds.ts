@@ -1,0 +1,98 @@
+// Says which thresholds a run has crossed, which endpoint is most to blame, and whether the generator can be.
+
+import type { Histogram, Step, Summary, ThresholdResult } from "../../core/summary-type.ts";
+import { type Expression, readExpression } from "../../plan/syntax/thresholds.ts";
+import { baseName, measuredText } from "../metrics.ts";
+import { briefName, endpointText, periodsOf } from "../periods.ts";
+import { isFailing } from "../state.ts";
+import { inflation } from "./own-delay.ts";
+import type { Reason } from "./reason.ts";
+
+const REQUEST_DURATION = /^(?:http|grpc)_req_(?:duration|latency)$/;
+const REQUEST_TIME = /^(?:(?:http|grpc)_req_|ws_connecting|sse_time_|llm_time_|call_duration)/;
+/** The rows of the endpoints cover the same requests as a threshold without tags, or with only this one. */
+const OF_ALL_ENDPOINTS = /^\w+(?:\{expected_response:\s*true\})?$/;
+
+/** An endpoint is named if it has this part of the requests at fault, and they are this many times as common in it. */
+const MIN_BLAMED_FRACTION = 0.5;
+const TIMES_THE_OTHERS = 2;
+
+/** The generator explains a crossed threshold if its own estimate of its delay is this part of the excess. */
+const MIN_EXPLAINED_FRACTION = 0.5;
+
+export function crossedReasons(summary: Summary): Reason[] {
+  const crossed = summary.thresholds.filter(isFailing);
+  const textOf = (one: ThresholdResult, metric: string): string =>
+    `threshold ${metric} ${one.expression} crossed (${measuredText(one, summary)})`;
+  // A zone's selector stays in the name, or the threshold would seem to have failed in every zone.
+  const names = new Set(crossed.map(({ metric }) => briefName(/[{,]zone:/.test(metric) ? metric : baseName(metric))));
+  const [blamed] = crossed.flatMap((one) => blamedEndpoint(one, summary) ?? []);
+  const what =
+    crossed.length === 1
+      ? textOf(crossed[0]!, briefName(crossed[0]!.metric))
+      : `${crossed.length} thresholds crossed (${[...names].join(", ")})`;
+  const brief = blamed === undefined ? what : `${what}, mostly by ${endpointText(blamed, summary)}`;
+  return crossed.map((one) => ({ text: textOf(one, one.metric), brief }));
+}
+
+/** Returns the expression of a threshold that a time has exceeded, or null for any other threshold. */
+function upperLimitOf({ expression }: ThresholdResult): Expression | null {
+  const read = readExpression(expression, "http_req_duration");
+  return read.ok && read.value.comparison.startsWith("<") && read.value.aggregator !== "count" ? read.value : null;
+}
+
+function blamedEndpoint(threshold: ThresholdResult, summary: Summary): string | undefined {
+  const rows = Object.entries(summary.endpoints ?? summary.steps);
+  const metric = baseName(threshold.metric);
+  const limit = REQUEST_DURATION.test(metric) ? upperLimitOf(threshold) : null;
+  if (rows.length < 2 || !OF_ALL_ENDPOINTS.test(threshold.metric)) return undefined;
+  if (limit === null && metric !== "http_req_failed") return undefined;
+  const atFault = (row: Step): number => (limit === null ? row.failed : countAbove(row.histogram, limit.bound));
+  const counts = rows.map(([name, row]) => ({ name, requests: row.requests, faults: atFault(row) }));
+  const worst = counts.reduce((most, one) => (one.faults > most.faults ? one : most));
+  const others = (field: "requests" | "faults"): number => counts.reduce((sum, one) => sum + one[field], -worst[field]);
+  const hasMost = worst.faults > 0 && worst.faults >= MIN_BLAMED_FRACTION * (worst.faults + others("faults"));
+  const standsOut = worst.faults * others("requests") >= TIMES_THE_OTHERS * others("faults") * worst.requests;
+  return hasMost && standsOut ? worst.name : undefined;
+}
+
+function countAbove(histogram: Histogram | undefined, limitMs: number): number {
+  const { counts = [], offset = 0, scale = 0 } = histogram ?? {};
+  const endOf = (i: number): number => 2 ** ((offset + i + 1) / 2 ** scale);
+  return counts.reduce((sum, count, i) => sum + (endOf(i) > limitMs ? count : 0), 0);
+}
+
+/** Returns a reason if the generator's own delay is large enough to have crossed a threshold on a time. */
+export function ownDelay(summary: Summary): Reason[] {
+  const explained = summary.thresholds.filter(isFailing).filter((one) => {
+    const limit = upperLimitOf(one);
+    if (limit === null || one.value === null) return false;
+    return ownDelayMs(baseName(one.metric), limit, summary) >= MIN_EXPLAINED_FRACTION * (one.value - limit.bound);
+  });
+  if (explained.length === 0) return [];
+  if (explained.some(({ metric }) => REQUEST_TIME.test(metric))) return [inflation(summary.generator)];
+  const text =
+    "the generator was overloaded, so the timings include its own delay; repeat the test with more CPU for it";
+  return [{ text, brief: "the timings include the generator's own delay" }];
+}
+
+/** Returns the most that the generator may have added to one statistic of a metric, or -Infinity if it has added nothing. */
+function ownDelayMs(metric: string, { aggregator }: Expression, summary: Summary): number {
+  const { generator, requests, durationSeconds } = summary;
+  const { addedDelay, readDelay } = generator;
+  const percentile = typeof aggregator === "object" ? aggregator.percentile : { min: 0, med: 50 }[aggregator as string];
+  const beyond = 1 - (percentile ?? 100) / 100;
+  if (!REQUEST_TIME.test(metric)) {
+    // An iteration, a group or a time of the script's own includes every wait for the generator, which nothing measures.
+    const overloaded = periodsOf(summary).filter(({ kind }) => kind === "overloaded");
+    const seconds = overloaded.reduce((sum, one) => sum + one.seconds, 0);
+    return seconds > 0 && seconds >= beyond * durationSeconds ? 1000 * seconds : Number.NEGATIVE_INFINITY;
+  }
+  if (readDelay?.sparesDurations && REQUEST_DURATION.test(metric)) return Number.NEGATIVE_INFINITY;
+  if (addedDelay === undefined) return readDelay?.med ?? Number.NEGATIVE_INFINITY;
+  const affected = addedDelay.requests / Math.max(1, requests.total, addedDelay.requests);
+  if (affected === 0 || affected < beyond) return Number.NEGATIVE_INFINITY;
+  if (aggregator === "avg") return affected * (readDelay?.med ?? addedDelay["p(95)"]);
+  if (beyond >= 0.5) return readDelay?.med ?? addedDelay["p(95)"];
+  return addedDelay[percentile! <= 95 ? "p(95)" : percentile! <= 99 ? "p(99)" : "max"];
+}
