@@ -22,6 +22,8 @@ export const NIGHTLY_GROUPS = {
   soak: /^test\/sim\/many-seeds/,
   simulator: /^test\/(sim|core)\//,
   timing: /^test\/timing\//,
+  "timeline-real": /^test\/timeline\/real/,
+  timeline: /^test\/timeline\//,
   "k6-load": /^test\/tools\/k6\/generated\/load/,
   "k6-generated": /^test\/tools\/k6\/generated\//,
   jmeter: /^test\/tools\/jmeter\//,

@@ -27,6 +27,8 @@ const SLACK_MS = 1500;
 const MAX_SIDE_EFFECT = 0.2;
 /** A burst on more endpoints than this is one of the whole target. */
 const MAX_FAILING_ENDPOINTS = 3;
+/** Refusals make an ordinary long wait of one endpoint, just before or after them, a part of their silence. */
+const MIN_REST_MS = 10_000;
 /** A shorter time of slow answers shows in the percentiles. */
 const MIN_SLOW_MS = 3000;
 
@@ -66,14 +68,13 @@ function isWaitForSlow(silence: Found, slow: Found): boolean {
 
 function without(silence: Found, others: readonly Span[]): Found[] {
   const parts: Found[] = [];
-  // One endpoint may have been in an ordinary long wait when the target began to refuse.
-  if (!silence.isTotal && others.some((one) => 2 * overlapMs(one, silence) > lengthOf(silence))) return [];
   let { fromMs } = silence;
   for (const other of others.filter((one) => overlap(one, silence))) {
     parts.push({ ...silence, fromMs, untilMs: other.fromMs, isOngoing: false });
     fromMs = Math.max(fromMs, other.untilMs);
   }
-  return [...parts, { ...silence, fromMs }].filter((part) => lengthOf(part) >= MIN_OUTAGE_MS);
+  const minMs = silence.isTotal || parts.length === 0 ? MIN_OUTAGE_MS : MIN_REST_MS;
+  return [...parts, { ...silence, fromMs }].filter((part) => lengthOf(part) >= minMs);
 }
 
 /** Returns the successful requests of each slot. Those of a wider interval are spread evenly over its slots. */

@@ -64,9 +64,11 @@ export class Wait implements OpenCall {
     const owedMs = this.#owedSinceMs;
     // The end of an open call says nothing about the target, if that had given all that it owed.
     const sinceMs = owedMs === null ? null : Math.max(owedMs, this.#movedMs);
-    if (isFailed || error !== null) watched.failed(error ?? (status || "other"), error, this.#sentMs, sinceMs, endMs);
-    // A transfer has waited only for as long as it stood still.
-    else watched.succeeded(sinceMs === null ? null : Math.max(this.#longestMs, endMs - sinceMs), endMs);
+    if (isFailed || error !== null)
+      return watched.failed(error ?? (status || "other"), error, this.#sentMs, sinceMs, endMs);
+    // A transfer has waited only for as long as it stood still. A busy thread may have looked after its end.
+    const stillMs = Math.min(this.#longestMs, endMs - this.#sentMs);
+    watched.succeeded(sinceMs === null ? null : Math.max(stillMs, endMs - sinceMs), endMs);
   }
 
   #moved(progress: number, nowMs: number): void {
