@@ -79,8 +79,10 @@ test("the report has only its headline, title and figures above the first chart,
   const summary = troubled();
   const [, top, rest] = /<main>(.*?)<section class="card chart">(.*)/s.exec(summaryPage(summary));
   assert.doesNotMatch(top, /<ul|<table|class="facts"/);
+  const { headline } = verdictOf(summary);
+  for (const [, reason] of markdown(summary).matchAll(/^- `(.*)`$/gm)) assert.ok(!headline.includes(reason), reason);
   const said = "the target did not answer for 15s";
-  assert.ok(verdictOf(summary).headline.includes(said));
+  assert.ok(headline.includes(said));
   assert.ok(!rest.toLowerCase().includes(said));
   assert.match(rest, /No answer from 35s to 50s/);
 });

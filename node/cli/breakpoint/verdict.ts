@@ -7,6 +7,7 @@ import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
+import { isHeldUpByTarget } from "../../summary/judging/happened.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
@@ -152,6 +153,7 @@ function failureOf(summary: Summary, failedFraction: number): StepFailure | null
   const isDoubtful = isShort && isSaturated(summary) && !thresholds.some(isFailing) && !hasFailedOnTarget(summary);
   const reason = isDoubtful ? null : targetReason({ ...summary, thresholds }, failedFraction);
   if (reason !== null) return { limitedBy: "target", ...reason, ...endpointOf({ ...summary, thresholds }) };
+  if (missing !== null && isHeldUpByTarget(summary)) return { limitedBy: "target", reason: missing };
   if (ofVus !== null) return { limitedBy: "max-vus", reason: ofVus };
   if (missing !== null && hasTooFewVus(summary)) return { limitedBy: "max-vus", reason: missing };
   const crossed = own.find(isFailing);

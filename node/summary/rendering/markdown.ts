@@ -61,8 +61,8 @@ export function markdown(summary: Summary): string {
 }
 
 function verdict(summary: Summary): string[] {
-  const { word, tone, headline, reasons, isShortened } = verdictOf(summary);
-  const listed = isShortened ? reasons.slice(0, MAX_ROWS) : [];
+  const { word, tone, headline, reasons } = verdictOf(summary);
+  const listed = reasons.filter((text) => !headline.includes(text)).slice(0, MAX_ROWS);
   return [
     `## ${SIGNS[tone]}${word}: ${codeUpTo(headline, Infinity)}`,
     ...(listed.length === 0 ? [] : [listed.map((text) => `- ${codeUpTo(text, MAX_FINDING_LENGTH)}`).join("\n")]),

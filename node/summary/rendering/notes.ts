@@ -3,10 +3,9 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { findingsOf, warningText } from "../judging/findings.ts";
+import { warningText } from "../judging/findings.ts";
 import { bannerOf } from "../judging/verdict.ts";
 import type { ElementMaker } from "../markup.ts";
-import { periodBrief, periodsOf } from "../periods.ts";
 import { hasEnded } from "../state.ts";
 import { sentence } from "../words.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
@@ -24,22 +23,19 @@ export function drawHappenings<T>(h: ElementMaker<T>, summary: Summary): T[] {
   return [h("section", { class: "card happened" }, h("h2", {}, HAPPENED_TITLE), h("ul", {}, ...items), ...rest)];
 }
 
-/** Leaves out what only repeats a period of the timeline, and the warnings whose topic is `skipped`. */
+/** Leaves out the warnings whose topic is `skipped`. */
 export function drawNotes<T>(h: ElementMaker<T>, summary: Summary, skipped?: string): T[] {
   const { tone, reasons, warnings } = bannerOf(summary);
-  const briefs = new Set(periodsOf(summary).map((period) => periodBrief(period, summary)));
-  const ofPeriods = findingsOf(summary).filter(({ brief }) => briefs.has(brief));
-  const isNew = (text: string): boolean => !ofPeriods.some((one) => one.text === text || one.warning === text);
   const list = (kind: string, texts: readonly string[]): T[] =>
     texts.length === 0
       ? []
       : [h("ul", { class: `notice problems ${kind}` }, ...texts.map((text) => h("li", {}, text)))];
   return [
-    ...list(tone, hasEnded(summary) || summary.partial ? reasons.filter(isNew) : []),
+    ...list(tone, hasEnded(summary) || summary.partial ? reasons : []),
     ...list(
       "warn",
       warnings
-        .filter(({ topic, text }) => topic !== skipped && isNew(text))
+        .filter(({ topic }) => topic !== skipped)
         .map(warningText)
         .map(sentence),
     ),

@@ -173,6 +173,10 @@ it("puts a step down to the generator only if that can account for the effect", 
     [{ ...delayed("strained", 6), ...threshold(false) }, "generator"],
     [{ ...delayed("strained", 5), ...threshold(false) }, "target"],
     [{ late: 100, failed: 400, failures }, "target"],
+    [
+      { late: 100, timeline: [{ kind: "no_answer", side: "target", atSeconds: 0, seconds: 1, missedIterations: 100 }] },
+      "target",
+    ],
     [{ late: 100, failed: 400, failures: [{ ...failures[0], kind: "timeout" }] }, "generator"],
   ];
   for (const [options, side] of cases) assert.equal(step(1000, options).limitedBy, side, JSON.stringify(options));

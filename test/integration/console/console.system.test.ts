@@ -136,7 +136,8 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await page.getByText("The connection is lost").waitFor();
     isServiceDown = false;
     await page.getByText("The connection is lost").waitFor({ state: "detached" });
-    await page.getByText("1 agent lost").first().waitFor();
+    await page.getByText("generator: agent lost").first().waitFor();
+    await page.locator(".happened").getByText("was lost").waitFor();
     await page.getByText("2 agents", { exact: true }).waitFor();
   });
 
@@ -242,6 +243,8 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
   it("shows the distribution of the endpoint that is picked with the keyboard, as the report does", async () => {
     for (const path of [`#/runs/${second}`, `api/v1/runs/${second}/report.html`]) {
       await other.goto(`${agents[1].apiUrl}/${path}`);
+      const { y } = await other.locator(".chart").first().boundingBox();
+      assert.ok(y < 700, `the first chart begins on a phone's first screen, and not at ${y} px`);
       await other.getByLabel("Endpoint").press("End");
       const picked = await other.locator("option:checked").textContent();
       await other.locator("figcaption:visible", { hasText: `${picked}: ` }).waitFor();
@@ -275,7 +278,11 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
       .getByRole("status")
       .getByText(/^FAILED: .*http_req_failed rate<0\.01 crossed/)
       .waitFor();
-    await page.getByRole("status").getByText("threshold http_req_failed rate<0.01 crossed").waitFor();
+    const [tab, tile] = [page.getByRole("link", { name: /^Failures/ }), page.locator(".tile", { hasText: "Failures" })];
+    assert.deepEqual(
+      (await tab.textContent()).match(/\d+/g),
+      (await tile.locator(".faint").textContent()).match(/\d+/g),
+    );
     await press(page, "Run again");
     await until("another run", async () => (await runOn(page)) !== second);
     await page.getByRole("heading", { name: "uploaded failed" }).waitFor();
