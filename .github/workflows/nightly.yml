@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [soak, simulator]
+        group: [soak, simulator, timeline]
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
@@ -37,6 +37,7 @@ jobs:
           - chaos
           - hostile
           - timing
+          - timeline-real
           - k6-load
           - k6-generated
           - jmeter

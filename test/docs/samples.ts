@@ -11,8 +11,6 @@ function shapeOf(line: string): string {
   const decisive = /exit code \d+|status \d+|< \d+|=> \d+|\d+ thresholds? held|\b(?:0|100)\.00%/;
   return (
     line
-      // The verdict has this form if the lost agent had a few more VUs than its third.
-      .replace(/^INCOMPLETE: (.*); main cause: (.*)/, "INCOMPLETE: $2, so $1")
       // All figures of the slower shop are about equally worse, so any of them may come first.
       .replace(/^FAILED: .* is \S+ worse than/, "FAILED: FIGURE is worse than")
       .replace(/\b(shop|loadswarm-test)-[\w-]+/g, "ID")

@@ -1,4 +1,4 @@
-// Tests that every tool and protocol names an outage of a real server first, with the start and the length that the
+// Tests that every tool and protocol names an outage of a real server, with the start and the length that the
 // server saw. The nightly suite has all columns.
 
 import assert from "node:assert/strict";
@@ -66,11 +66,8 @@ async function check(test, name = "") {
     output,
     new RegExp(`^running [^;]*  the target (has not answered|did not answer)${times}, starting at \\d+s`, "m"),
   );
-  assert.match(output, new RegExp(`^PASSED: the target did not answer${times}`, "m"));
-  assert.match(
-    output.replace(/\s+/g, " "),
-    new RegExp(`outage: the target did not answer${times}, starting \\d+s into the run`),
-  );
+  assert.match(output, new RegExp(`^PASSED: no thresholds were set; the target did not answer${times}`, "m"));
+  assert.match(output, /What happened\s+target +no answer from \d+s to \d+s/);
   assert.match(page, /<rect class="band purple"/);
 }
 

@@ -56,7 +56,8 @@ test("the names in a period stay text", () => {
   const [text, md, page] = reportsOf(troubled({ timeline: [{ ...TIMELINE[0], names, detail: "<b>\x1b[31m" }] }));
   for (const report of [text, md, page]) assert.doesNotMatch(report, /\x1b|\x07|\u202e/);
   assert.doesNotMatch(page, /<img|<b>/);
-  assert.match(md, /^\| target \| ``the target failed .*<img src=x>\\\|`@all.*`` \|$/m);
+  assert.match(md, /^## .* ``threshold .* the target failed .*<img src=x>\|`@all.*``$/m);
+  assert.match(md, /^\| target \| `<b>.*` \|$/m);
 });
 
 test("the charts shade each period in its side's colour, and name the side in the legend", () => {

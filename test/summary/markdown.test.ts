@@ -49,7 +49,10 @@ function structureOf(report) {
 describe("the Markdown report", () => {
   it("has the outcome, the thresholds and the requests, and no samples", () => {
     const report = markdown(fullSummary());
-    assert.match(report, /^## ❌ FAILED: `http_req_duration p\(99\)<90 crossed;[^]*\*\*plan\*\* `movies-baseline`/);
+    assert.match(
+      report,
+      /^## ❌ FAILED: `threshold http_req_duration p\(99\)<90 crossed [^]*\*\*plan\*\* `movies-baseline`/,
+    );
     assert.match(report, /^\| ❌ \| `http_req_duration` \| `p\(99\)<90` \| 97\.13ms \|$/m);
     assert.match(report, /^\| `search` \| 44890 \|/m);
     assert.doesNotMatch(markdown(summaryWith("x")), /private/);

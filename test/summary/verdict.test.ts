@@ -19,6 +19,8 @@ const SLOW = { metric: "http_req_duration", expression: "p(95)<200", ok: false, 
 const FAILING = { ...HELD, ok: false, value: 0.8 };
 const WARNS = { metric: "http_req_waiting", expression: "med<1", ok: false, value: 2, level: "warn" };
 const OUTAGE = { atSeconds: 4.2, seconds: 14.9, total: true };
+const SILENT = { kind: "no_answer", side: "target", outage: true, ...OUTAGE };
+const KILLED = { kind: "agent_lost", side: "generator", atSeconds: 8, seconds: 2, names: ["b"], missedIterations: 19 };
 const FIRST_BYTES = { verdict: "strained", readDelay: { requests: 50, med: 9, max: 20, sparesDurations: true } };
 const counts = (lost) => ({ scheduled: 500, started: 500 - lost, completed: 500 - lost, dropped: {}, lost });
 const requests = (failed) => ({ total: 500, failed, unanswered: 0, rate: 50, bytesSent: 1, bytesReceived: 1 });
@@ -60,12 +62,12 @@ const CASES = [
   [
     healthy({ thresholds: [FAILING, SLOW], requests: requests(400), errors: [{ kind: "timeout", count: 400 }] }),
     99,
-    "FAILED: 2 thresholds crossed; the target did not answer 400 of 500 requests",
+    "FAILED: 2 thresholds crossed (http_req_failed, http_req_duration), mostly by search; the target did not answer 400 of 500 requests",
   ],
   [
     healthy({ thresholds: [SLOW], generator: { verdict: "bottleneck" } }),
     99,
-    "FAILED: http_req_duration p(95)<200 crossed; the generator was overloaded",
+    "FAILED: threshold http_req_duration p(95)<200 crossed (9.9s)",
   ],
   [
     healthy({ thresholds: [SLOW], generator: FIRST_BYTES }),
@@ -73,15 +75,15 @@ const CASES = [
     "FAILED: threshold http_req_duration p(95)<200 crossed (9.9s)",
   ],
   [
-    healthy({ thresholds: [{ ...SLOW, metric: "http_req_waiting" }], generator: FIRST_BYTES }),
+    healthy({ thresholds: [{ ...SLOW, metric: "http_req_waiting", value: 210 }], generator: FIRST_BYTES }),
     99,
-    "FAILED: http_req_waiting p(95)<200 crossed; time to first byte may be inflated",
+    "FAILED: threshold http_req_waiting p(95)<200 crossed (210ms); time to first byte may be inflated",
   ],
   [healthy({ generator: FIRST_BYTES }), 0, "PASSED: 2 thresholds held; time to first byte may be inflated"],
   [
-    healthy({ iterations: counts(19), agents: { planned: 3, reported: 3, lost: 1, coverage: 1 } }),
+    healthy({ iterations: counts(19), agents: { planned: 3, reported: 3, lost: 1, coverage: 1 }, timeline: [KILLED] }),
     111,
-    "INCOMPLETE: 1 agent lost, so 3.80% of the load was not sent",
+    "INCOMPLETE: 3.80% of the load was not sent; agent b was lost at 8s",
   ],
   [healthy({ requests: NO_REQUESTS }), 0, "INCOMPLETE: no request was sent"],
   [
@@ -127,7 +129,7 @@ for (const [summary, code, line] of CASES)
     const [, banner] = /<main>\n<div class="verdict \w+">(.*?)<dl class="facts">/s.exec(summaryPage(summary));
     const said = banner.replace("</p>", "\n").replace(/<.*?>/g, "").replaceAll("&lt;", "<").trim();
     assert.equal(said.split("\n")[0], line);
-    for (const reason of outcome.reasons) assert.equal(said.split(reason).length, 2, reason);
+    for (const reason of verdictOf(summary).reasons) assert.equal(said.split(reason).length, 2, reason);
     for (const report of [summaryText(summary), markdown(summary), summaryPage(summary)])
       assert.match(report, /http:\/\/shop\.test[^]*ramping-arrival-rate[^]*2026-03-01 12:00:00 UTC/);
   });
@@ -195,7 +197,7 @@ test("the headline is one line that is never cut off, whatever the length of the
         assert.match(headline, reason);
         assert.equal(line, printable(`${word}: ${headline}`).trimEnd());
         assert.ok(markdown(summary).split("\n")[0].includes(printable(headline)));
-        assert.ok(!line.endsWith("…") && widthOf(line) <= (length === 1 ? 80 : 500), line);
+        assert.ok(!line.endsWith("…") && widthOf(line) <= 500, line);
         if (widthOf(printable(name)) <= 80) assert.doesNotMatch(line, /…/);
       }
     }
@@ -255,49 +257,40 @@ test("a run that has not tested its target is incomplete, even with the exit cod
 
 test("a crossed threshold hides neither missing load nor the generator's own delay", () => {
   const generator = { verdict: "strained", readDelay: { requests: 50, med: 9, max: 20 } };
-  const { reasons } = verdictOf(healthy({ thresholds: [SLOW], iterations: counts(50), generator }));
+  const { reasons } = verdictOf(healthy({ thresholds: [{ ...SLOW, value: 210 }], iterations: counts(50), generator }));
   assert.match(reasons.join("\n"), /crossed.*inflated the timings.*50 of 500 iterations/s);
 });
 
-test("the result names a silent target before the load that full agents dropped, and advises no more agents", () => {
+test("load that full agents dropped while the target hung is put down to the target, and no more agents are advised", () => {
   const full = {
     iterations: { scheduled: 1000, started: 500, completed: 500, dropped: { no_connection: 500 }, lost: 0 },
     failures: [{ name: "/", status: 0, kind: "generator", reason: "EMFILE: too many open files", count: 1 }],
+    timeline: [],
   };
-  const silent = healthy({ ...full, requests: requests(400), errors: [{ kind: "timeout", count: 400 }] });
-  assert.equal(verdictOf(silent).headline, "the target stopped answering; 50.00% of the load was not sent");
-  assert.match(verdictOf({ ...silent, thresholds: [SLOW] }).headline, /^the target stopped answering; .*crossed/);
-  assert.match(summaryText(silent), /\nrate not met: .*memory.*\nno answer: .*400 of 500/s);
+  const silent = healthy({ ...full, timeline: [{ ...SILENT, missedIterations: 500 }] });
+  const { headline, reasons } = verdictOf(silent);
+  assert.equal(headline, "50.00% of the load was not sent; the target did not answer for 15s, starting at 4s");
+  assert.match(reasons[0], /requests that were waiting for the target pushed them to that limit$/);
   assert.doesNotMatch(summaryText(silent), /add\s+agents/);
   assert.equal(verdictOf(healthy(full)).headline, "agents were at a limit, so 50.00% of the load was not sent");
   assert.match(summaryText(healthy(full)), /add\s+agents/);
 });
 
-test("a target that filled the agents is named first, even if it recovered before any timeout", () => {
-  const full = healthy({ iterations: { ...counts(0), scheduled: 1000, dropped: { no_connection: 500 } } });
-  const { reasons } = verdictOf({ ...full, outages: [OUTAGE] });
-  assert.equal(reasons[0], "the target did not answer for 15s, starting 4s into the run; check its logs for that time");
-  assert.match(reasons[1], /requests that were waiting for the target pushed them to that limit$/);
-  assert.doesNotMatch(verdictOf(full).reasons.join(), /target/);
-});
-
-test("an outage leads every verdict and changes no exit code", () => {
-  const down = healthy({ outages: [{ ...OUTAGE, atSeconds: 0, seconds: 3 }, OUTAGE] });
-  const headline = "the target did not answer for 15s, starting at 4s";
+test("the first line has what decided the run and then its most serious periods, which change no exit code", () => {
+  const down = healthy({ timeline: [{ ...SILENT, atSeconds: 0, seconds: 3 }, SILENT] });
+  const periods = "the target did not answer for 15s, starting at 4s; 1 more period of trouble";
   assert.equal(exitCode(down), 0);
-  assert.equal(verdictOf(down).headline, `${headline}; 2 thresholds held`);
+  assert.equal(verdictOf(down).headline, `2 thresholds held; ${periods}`);
   assert.equal(verdictOf(down).tone, "warn");
-  const failing = { ...down, thresholds: [], requests: requests(9) };
-  assert.equal(verdictOf(failing).headline, "the target did not answer for 15s; 9 of 500 requests failed");
-  assert.equal(exitCode({ ...down, thresholds: [SLOW] }), 99);
-  assert.equal(verdictOf({ ...down, thresholds: [SLOW] }).headline, `${headline}; 1 threshold crossed`);
-  const late = healthy({ outages: [{ ...OUTAGE, atSeconds: 140 }], thresholds: [SLOW] });
-  assert.equal(verdictOf(late).headline, "the target did not answer for 15s; 1 threshold crossed");
-  const ofTool = withOutcome(healthy({ outages: [OUTAGE] }), 1, ["Locust's reason"]);
-  assert.deepEqual(ofTool.outcome.reasons, [
-    "the target did not answer for 15s, starting 4s into the run; check its logs for that time",
-    "Locust's reason",
-  ]);
+  const failing = { ...down, thresholds: [{ ...SLOW, metric: `m{name:${"/long".repeat(12)}}` }] };
+  assert.equal(exitCode(failing), 99);
+  assert.equal(
+    verdictOf(failing).headline,
+    `threshold m{name:${"/long".repeat(12)}} p(95)<200 crossed (9900); ${periods}`,
+  );
+  const ofTool = withOutcome(healthy({ timeline: [SILENT] }), 1, ["Locust's reason"]);
+  assert.deepEqual(ofTool.outcome.reasons, ["Locust's reason", "the target did not answer for 15s, starting at 4s"]);
+  assert.equal(verdictOf(ofTool).headline, ofTool.outcome.reasons.join("; "));
 });
 
 test("the charts shade an outage as the target's, and its endpoint stays text", () => {

@@ -37,7 +37,7 @@ const inScenarios = (fields: object) => ({
 });
 
 const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegExp][] = [
-  ["lost VU time", LOST_VUS, 111, /15 of 40 VU-seconds \(37\.50%\) were lost, because 1 agent crashed/],
+  ["lost VU time", LOST_VUS, 111, /15 of 40 VU-seconds \(37\.50%\) were lost; 1 agent crashed/],
   [
     "a refusal",
     { refusals: [{ agent: "b", target: "http://x" }] },

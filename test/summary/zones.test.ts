@@ -100,10 +100,7 @@ it("follows another tool's summary, whose stdout a program may read, and leaves 
     return `${io.stdout.text}|${io.stderr.text}`;
   };
   assert.match(await written(summaryWithZones(), {}), /^\|\n +ZONES.*800ms\n(the run failed: [^\n]*\n)+$/s);
-  assert.match(
-    await written(summaryWithZones(), { endsWithVerdict: true }),
-    /^\n +ZONES.*800ms\nFAILED[^\n]*\n\|the run failed: /s,
-  );
+  assert.match(await written(summaryWithZones(), { endsWithVerdict: true }), /^\n +ZONES.*800ms\nFAILED[^\n]*\n\|$/s);
   assert.match(await written(summaryWithZones(), { "summary-mode": "disabled" }), /^\|(the run failed: .*\n)+$/);
   assert.equal(await written(fullSummary({ thresholds: [] }), {}), "|");
 });

@@ -15,3 +15,25 @@ for (const seed of seedsOf("1-100", "1-1000"))
     assert.deepEqual(faultsOf(run.causes, summary), [], described(run, summary));
     for (const other of others) assert.deepEqual(other.timeline, summary.timeline, "all agents tell the same");
   });
+
+const STEADY = { seed: 2, healthy: "nothing", agents: 3, isOpen: true, size: 20, causes: [] };
+
+it("a swarm that has lost its majority names both the lost agents and the missing quorum", () => {
+  const causes = [0, 1].map((agent) => ({ what: "killed", agent, atS: 20, forS: 7 }));
+  const [{ timeline, outcome }] = simulate({ ...STEADY, causes }, 90);
+  const kinds = timeline.map(({ kind, count, total }) => [kind, total ?? count]).sort();
+  assert.deepEqual(kinds, [
+    ["agent_lost", 2],
+    ["no_quorum", true],
+  ]);
+  assert.match(outcome.reasons[0], /because agents crashed.*because agents had no quorum/);
+  assert.doesNotMatch(outcome.reasons[0], /unexplained/);
+});
+
+it("a target that flaps for four hours gives a bounded timeline, which every agent reports alike", () => {
+  const causes = Array.from({ length: 240 }, (_, i) => ({ what: "502", atS: 60 * i + 20, forS: i === 200 ? 35 : 15 }));
+  const [summary, other] = simulate({ ...STEADY, agents: 2, size: 2, isLong: true, causes }, 14_400);
+  assert.deepEqual([summary.timeline.length, summary.timelineOmitted, summary.outages.length], [50, 190, 20]);
+  assert.ok(summary.timeline.some(({ atSeconds, seconds }) => Math.abs(atSeconds - 12_020) <= 1 && seconds > 33));
+  assert.deepEqual(other.timeline, summary.timeline);
+});

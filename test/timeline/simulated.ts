@@ -27,10 +27,14 @@ export function simulate(run, seconds = SECONDS) {
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
   const world = new World(run.seed, { threading });
   // Sessions read the clock of their real thread, which must therefore show the time of the simulated one.
-  const originMs = ((performance.now = () => 0), monotonicMs());
+  performance.now = () => 0;
+  const originMs = monotonicMs();
   performance.now = () => (stage.thread?.clock.monotonicMs() ?? 0) - originMs;
   try {
-    const ids = Array.from({ length: run.agents }, () => (world.runFor(40), world.join()));
+    const ids = Array.from({ length: run.agents }, () => {
+      world.runFor(40);
+      return world.join();
+    });
     world.runFor(8000);
     let published;
     world.publish(ids.at(-1), planOf(run), (reply) => (published = reply.run));
@@ -80,7 +84,13 @@ function runnerOf(stage, thread, ofThread, agent) {
   const scenario = context.timing.plan().scenarios[context.scenario].name;
   const { paths, thinkMs } = flowOf(run, scenario);
   const enter = () => void (stage.thread = thread);
-  const later = (call, delayMs) => thread.later(() => (enter(), call()), delayMs);
+  const entered =
+    (call) =>
+    (...args) => {
+      enter();
+      return call(...args);
+    };
+  const later = (call, delayMs) => thread.later(entered(call), delayMs);
   const driver = { send: (request, sink, nowMs) => send(stage, thread, later, request, sink, nowMs) };
   const operations = paths.map((name) => {
     const failures = new StepFailures(context.arena.series, scenario, name, EVALUATION);
@@ -115,9 +125,15 @@ function runnerOf(stage, thread, ofThread, agent) {
     return iteration;
   };
   // Requests that have waited for the lease are sent from the thread's own turn.
-  const { release } = context.gate;
-  context.gate.release = (limit) => (enter(), release.call(context.gate, limit));
+  context.gate.release = entered(context.gate.release.bind(context.gate));
   return { iterationOf, release() {} };
+}
+
+function endOf(sentS, endS, isStream, death) {
+  if (death && isActive(death, sentS)) return { endS: sentS + 0.001, error: "refused" };
+  if (death && sentS < death.atS && death.atS < endS) return { endS: death.atS, error: "reset" };
+  const timeoutS = sentS + TIMEOUT_MS / 1000;
+  return !isStream && endS > timeoutS ? { endS: timeoutS, error: "timeout" } : { endS, error: null };
 }
 
 /** Sends a request to the target, whose clock stands still while it is frozen. */
@@ -130,10 +146,7 @@ function send({ run, random, startMs: zeroMs }, thread, later, { path }, sink, s
   const after = (ms) => (frozenS(sentS + ms / 1000) > 0 ? sentS + ms / 1000 + frozenS(Infinity) : sentS + ms / 1000);
   const { status, waitMs, bodyMs, isStream = false } = answerOf(run, path, sentS, random);
   const headS = after(waitMs);
-  let [endS, error] = [after(waitMs + bodyMs), null];
-  if (!isStream && endS > sentS + TIMEOUT_MS / 1000) [endS, error] = [sentS + TIMEOUT_MS / 1000, "timeout"];
-  if (death && isActive(death, sentS)) [endS, error] = [sentS + 0.001, "refused"];
-  else if (death && sentS < death.atS && death.atS < endS) [endS, error] = [death.atS, "reset"];
+  const { endS, error } = endOf(sentS, after(waitMs + bodyMs), isStream, death);
   const at = (s) => startMs + 1000 * (s - sentS);
   const exchangeAt = (s) => ({
     status: s >= headS ? status : 0,

@@ -40,7 +40,7 @@ export function burstsOf(counts: Counts, requests: readonly number[], gapMs: num
   const events = Array.from(requests, (_, slot) => counts.get(slot) ?? 0);
   const totals = new Totals(events, requests);
   const parts = segmented(totals, requests.length);
-  const quietest = parts.reduce((least, part) => Math.min(least, totals.oddsIn(part)), isNeverUsual ? 0 : Infinity);
+  const quietest = parts.reduce((least, part) => Math.min(least, totals.oddsIn(part, 1)), isNeverUsual ? 0 : Infinity);
   const isBurst = (part: Part): boolean =>
     totals.eventsIn(part) >= MIN_SHARE * totals.requestsIn(part) && totals.oddsIn(part) > TIMES_THE_QUIETEST * quietest;
   const joined: { first: number; last: number }[] = [];
@@ -74,15 +74,24 @@ class Totals {
     return this.#requests[until]! - this.#requests[from]!;
   }
 
-  /** A part without requests has the odds Infinity, so that it is never the quietest. */
-  oddsIn(part: Part): number {
+  /** A short part may have had no event by chance, so it counts as the quietest only with one `more`. */
+  oddsIn(part: Part, more = 0): number {
     const others = this.requestsIn(part) - this.eventsIn(part);
-    return others > 0 ? this.eventsIn(part) / others : Number.POSITIVE_INFINITY;
+    return others > 0 ? (this.eventsIn(part) + more) / others : Number.POSITIVE_INFINITY;
   }
 
-  /** Returns the run of slots in `part` whose events most exceed the part's share, by Kadane's algorithm. */
+  /**
+   * Returns the run of slots that differs most from the rest of `part`. Measured against the part's own share, many
+   * bursts with short pauses would seem one long and weak burst, so higher shares are tried too.
+   */
   densestIn(part: Part): Part {
     const share = this.eventsIn(part) / this.requestsIn(part);
+    const found = [share, Math.sqrt(share), (1 + share) / 2].map((limit) => this.#mostAbove(limit, part));
+    return found.reduce((best, one) => (this.evidenceFor(one, part) > this.evidenceFor(best, part) ? one : best));
+  }
+
+  /** Returns the run of slots whose events most exceed `share`, by Kadane's algorithm. */
+  #mostAbove(share: number, part: Part): Part {
     const excessBefore = (slot: number): number => this.#events[slot]! - share * this.#requests[slot]!;
     let best = { from: part.from, until: part.from };
     let [bestExcess, from] = [0, part.from];

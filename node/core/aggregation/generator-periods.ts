@@ -97,7 +97,7 @@ function overloadedOf(input: TimelineInput, late: Counts, absent: readonly Found
     const isPaused = countIn(paused, chain) > countIn(busy, chain);
     // A generator falls behind for some time before its first arrival expires.
     let { first } = chain;
-    while (first > earliest && behind.has(first - 1) && !isPaused) first--;
+    if (!isPaused) while (first > earliest && behind.has(first - 1)) first--;
     earliest = chain.last + 1;
     return {
       ...foundOf("overloaded", { ...chain, fromMs: startMsOf(first) }, input),

@@ -134,8 +134,6 @@ export function summarise(
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
   const timeSeries = seriesOf(run, members, during(merged, clock), clock, complete, vuLedger, rest.seriesAfter);
-  const zones = zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null);
-  const generator = generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs);
   const facts = { plan, merged, agents, iterations, vuLedger, unreported: gaps.unreported ?? [] };
   return {
     schema: "loadswarm.summary/1",
@@ -161,17 +159,15 @@ export function summarise(
     ...measurementsOf(plan, merged, seconds, clock.countedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan, clock),
-    ...zones,
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
     ...outcomesOf(merged, plan),
-    ...timelineOf({ ...facts, ...clock, ...membersOf(members, clock, zones) }, generator.addedDelay?.max ?? 0),
+    ...causesOf(facts, members, clock, done),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
     ...toolFieldsOf?.(merged, plan),
     thresholds,
-    generator,
     ...timeSeries,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
   };
@@ -248,17 +244,26 @@ function outcomesOf(
   };
 }
 
-function membersOf(
+/** The timeline needs the zones and the generator's own delay, so the three are made together. */
+function causesOf(
+  facts: Pick<TimelineInput, "plan" | "merged" | "agents" | "iterations" | "vuLedger" | "unreported">,
   members: Members,
   clock: Clock,
-  { zones = {} }: Pick<Summary, "zones">,
-): Pick<TimelineInput, "membersAt" | "nameOf" | "hasEmptyZone"> {
-  return {
+  done: ReadonlySet<MemberId>,
+): Pick<Summary, "zones" | "generator" | "timeline" | "timelineOmitted" | "outages"> {
+  const { plan, merged, iterations } = facts;
+  const taking = takingPart(members, clock);
+  const ofZones = zonesOf(plan, merged.readings, taking, clock.isFinal ? done : null);
+  const generator = generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs);
+  const input: TimelineInput = {
+    ...facts,
+    ...clock,
+    hasEmptyZone: Object.values(ofZones.zones ?? {}).some(({ withoutAgents }) => withoutAgents),
     // An agent that was removed and has joined again is known only from its return on, so later members count too.
-    membersAt: (atMs) => takingPart(members, clock).filter(({ untilMs }) => untilMs > clock.startAtMs + atMs).length,
+    membersAt: (atMs) => taking.filter(({ untilMs }) => untilMs > clock.startAtMs + atMs).length,
     nameOf: (id) => members.nameOf(id),
-    hasEmptyZone: Object.values(zones).some(({ withoutAgents }) => withoutAgents),
   };
+  return { ...ofZones, generator, ...timelineOf(input, generator.addedDelay?.max ?? 0) };
 }
 
 function breakdownOf(

@@ -44,6 +44,11 @@ export function periodReasons(summary: Summary): Reason[] {
     .map((one) => ({ text: periodText(one, summary), brief: "" }));
 }
 
+/** Returns the same for an output that has no list "What happened". */
+export function periodWarnings(summary: Summary): { topic: string; text: string }[] {
+  return periodReasons(summary).map(({ text }) => ({ topic: HAPPENED, text }));
+}
+
 /** Returns the periods for the first line. If missing load has decided the run, those that have cost load come first. */
 export function headlinePeriods(summary: Summary, isLoadMissing: boolean): { named: Period[]; clauses: string[] } {
   const hasCost = (one: Period): number => Number(isLoadMissing && (missedIn(one) > 0 || one.missedVuSeconds! > 0));

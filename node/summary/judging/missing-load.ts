@@ -6,7 +6,7 @@ import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
 import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
-import { duration, percent, trim } from "../format.ts";
+import { counted, duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { briefName, periodsOf } from "../periods.ts";
 import { attemptsOf, errorCount } from "./counts.ts";
@@ -63,7 +63,9 @@ function explained(
   const rest = isTold ? "" : unexplainedText(unexplained);
   const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
   const guess = rest === "" ? "" : `; an agent may run an older release, which records no causes${blocked}`;
-  const advice = because === "" && !isTold ? "; see the agents' logs" : "";
+  const { lost } = summary.agents;
+  const ofAgents = lost > 0 ? `; ${counted(lost, "agent")} crashed or lost contact with the swarm` : "";
+  const advice = because === "" && !isTold ? `${ofAgents}; see the agents' logs` : "";
   return unsent(missed / all, `${what}${because && `, ${because}`}${rest}${guess}${advice}`, rest)[0]!;
 }
 

@@ -5,6 +5,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { changeText } from "../change-view.ts";
 import { causeOf, onOneLine, sampleOf, timesText } from "../failures.ts";
 import { type Warning, warningsOf, warningText } from "../judging/findings.ts";
+import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor, explained, hintFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { escaped } from "../markup.ts";
@@ -32,8 +33,9 @@ export function junit(summary: Summary): string {
   ];
   const checks = [...checkCases(summary), ...captureCases(summary)];
   const failures = failureCases(summary);
+  const happened = periodWarnings(summary);
   const suites =
-    suite("thresholds", thresholds, summary, notesOf(summary, warnings)) +
+    suite("thresholds", thresholds, summary, notesOf(summary, [...warnings, ...happened])) +
     suite("checks", checks, summary, []) +
     (failures.length === 0 ? "" : suite("failures", failures, summary, []));
   const cases = [...thresholds, ...checks, ...failures];

@@ -10,7 +10,7 @@ import { movedLines } from "../comparing/moved.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "../format.ts";
 import { warningsOf, warningText } from "../judging/findings.ts";
-import { HAPPENED, periodReasons } from "../judging/happened.ts";
+import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { generatorText, timingText } from "../judging/own-delay.ts";
@@ -94,7 +94,7 @@ export function reasonsText(summary: Summary): string {
   const { word, reasons } = verdictOf(summary);
   const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
   const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
-  const happened = periodReasons(summary).map(({ text }) => warningText({ topic: HAPPENED, text }));
+  const happened = periodWarnings(summary).map(warningText);
   const all =
     word === "PASSED" ? unsent.map(warningText) : [...reasons.map((text) => `${start}: ${text}`), ...happened];
   const style = styleOf(false, false, false);

@@ -34,7 +34,7 @@ test('watch and report both print "rate not met", but only watch exits with 111'
   assert.deepEqual([shown.code, followed.code], [0, 111]);
   assert.match(
     unwrapped(shown.out),
-    /\nrate not met: 50 of 100 iterations \(50\.00%\) were dropped or lost, because 1 agent crashed .*\n\nINCOMPLETE: .*\n$/,
+    /\nrate not met: 50 of 100 iterations \(50\.00%\) were dropped or lost; 1 agent crashed .*\n\nINCOMPLETE: .*\n$/,
   );
   assert.ok(followed.out.endsWith(shown.out), followed.out);
 });

@@ -123,7 +123,7 @@ it("a run that lost too many iterations prints the reason and exits with 111", a
   assert.equal(code, 111);
   assert.match(
     unwrapped(io.stdout.text),
-    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost, because 1 agent crashed or lost contact with the swarm; .*\n\nINCOMPLETE: .*\n$/,
+    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost; 1 agent crashed or lost contact with the swarm; .*\n\nINCOMPLETE: .*\n$/,
   );
 });
 

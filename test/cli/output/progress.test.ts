@@ -167,9 +167,17 @@ function running(started, dropped = {}, change = {}, point = {}) {
     iterations: { ...summary.iterations, dropped },
     series,
     current: series.at(-1),
+    timeline: [],
     ...change,
   });
 }
+
+/** Returns a timeline of periods that begin with the run, unless they say otherwise. */
+const periods = (...all) => ({
+  timeline: all.map((one) => ({ side: "generator", atSeconds: 0, seconds: 3, ...one })),
+});
+const NO_VUS = { kind: "vu_limit", side: "test", detail: "max_vus" };
+const NO_ANSWER = { kind: "no_answer", side: "target", seconds: 4, outage: true };
 
 it("every display gives the main reason while the load is below the plan, and none otherwise", async () => {
   const refusals = [{ agent: "a", target: "http://web:8080" }];
@@ -177,10 +185,14 @@ it("every display gives the main reason while the load is below the plan, and no
   for (const [live, reason] of [
     [running([], { refused_target: 9 }, { refusals }), "an agent's --allow-target does not cover http://web:8080"],
     [running([0, 0], {}, { refusals }, vus), "an agent's --allow-target does not cover"],
-    [running([100, 40, 40], { late: 20, max_vus: 100 }), "all VUs are busy"],
-    [running([100, 40, 40], { late: 100, max_vus: 20 }), "the generator is overloaded"],
+    [running([100, 40, 40], {}, periods({ kind: "overloaded", share: 0.1 }, NO_VUS)), "all VUs are busy"],
+    [
+      running([100, 40, 40], {}, periods({ kind: "overloaded" }, { ...NO_VUS, share: 0.1 })),
+      "the generator is overloaded",
+    ],
     [running([0, 0], {}, { noQuorum: true }), "the agents cannot reach a majority"],
-    [running([66, 66], { late: 1 }, {}, { lost: 1 }), "the share of 2 lost agents was not sent"],
+    [running([66, 66], {}, periods({ kind: "agent_lost", count: 2 })), "the share of 2 lost agents was not sent"],
+    [running([0, 0], {}, { timeline: undefined }), "the agents run an older release"],
     [running([0, 0], {}, { unready: [{ agent: "a", reason: "no secret" }] }), "1 agent did not get ready: no secret"],
     [running([0, 0], {}, {}, vus), "not every agent sends or reports its share"],
     [running([100, 100, 40], { late: 60 }), undefined],
@@ -202,20 +214,26 @@ it("every display gives the main reason while the load is below the plan, and no
 it("the reason is that of the last seconds, not that of most drops in the run", async () => {
   const io = new FakeIo();
   const progress = await startProgress(io.stdout, io);
-  progress.update(running(Array(20).fill(0), { late: 2000 }));
-  progress.update(running(Array(30).fill(0), { late: 2000, max_vus: 1000 }));
+  progress.update(running(Array(20).fill(0), {}, periods({ kind: "overloaded", seconds: 20 })));
+  progress.update(
+    running(
+      Array(32).fill(0),
+      {},
+      periods({ kind: "overloaded", seconds: 20 }, { ...NO_VUS, atSeconds: 20, seconds: 12 }),
+    ),
+  );
   assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\nrunning .*all VUs are busy/s);
 });
 
 it("an outage comes first in every display, but only while it lasts, and brings no advice to raise maxVUs", async () => {
-  const outage = { atSeconds: 0, seconds: 4, total: true };
-  const during = { ...running([100, 0, 0, 0], { max_vus: 300 }), outages: [{ ...outage, ongoing: true }] };
+  const outage = { ...NO_ANSWER, total: true, missedIterations: 300, withoutVu: 300 };
+  const during = running([100, 0, 0, 0], { max_vus: 300 }, periods({ ...outage, ongoing: true }));
   const { io, progress } = await terminal(24);
   const plain = new FakeIo();
   const notes = [];
   const silent = withShortfallNotes({ update() {}, note: (text) => notes.push(text) });
   for (const display of [progress, await startProgress(plain.stdout, plain), silent])
-    for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
+    for (const live of [during, during, { ...during, ...periods(outage) }]) display.update(live);
   progress.stop();
   const going = "the target has not answered for 4s, starting at 0s";
   const firstFigures = plain.stdout.text.match(/^running .*/gm).map((line) => /  ([^;]*)/.exec(line)[1]);
@@ -232,8 +250,8 @@ it("no line of a log has over 160 characters, and every problem is named with it
     const name = () => part() + part();
     const [drops, shortfall, cause] = random.pick([
       [{ refused_target: 9 }, { refusals: [{ agent: name(), target: name() }] }, "--allow-target does not cover"],
-      [{ late: 300 }, {}, "overloaded"],
-      [{ vus_elsewhere: 300 }, {}, "iterations are dropped"],
+      [{ late: 300 }, periods({ kind: "overloaded" }), "overloaded"],
+      [{ vus_elsewhere: 300 }, periods({ ...NO_VUS, detail: "vus_elsewhere" }), "iterations are dropped"],
       [{}, { unready: [{ agent: name(), reason: name() }] }, "did not get ready"],
       [{}, { noQuorum: true }, "cannot reach a majority"],
     ]);
@@ -253,8 +271,8 @@ it("no line of a log has over 160 characters, and every problem is named with it
       requests: { ...summary.requests, total: 40, failed: 40 },
       failures: [{ name: name(), status: 503, kind: "status", reason: name(), count: 40 }],
       thresholds: [{ metric: `m{name:${name()}}`, expression: "p(99.9)<100", ok: false, value: 7 }],
-      ...(hasOutage && { outages: [{ atSeconds: 1, seconds: 4, ongoing: true, endpoints: [name()] }] }),
     });
+    if (hasOutage) live.timeline.push({ ...NO_ANSWER, atSeconds: 1, ongoing: true, names: [name()] });
     runs.push([live, [cause, ...(hasOutage ? ["has not answered", "for 4s, starting at 1s"] : [])]]);
   });
   const always = ["warming up, ", "1234 renewals failed", "0/s of 100/s", "(120 lost)", "below the plan: "];

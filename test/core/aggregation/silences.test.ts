@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { merge } from "../../../node/core/aggregation/merge-reports.ts";
-import { outagesOf } from "../../../node/core/aggregation/outages.ts";
+import { timelineOf } from "../../../node/core/aggregation/timeline.ts";
 import { RunReport } from "../../../node/engine/recording/report.ts";
-import { Silences } from "../../../node/engine/recording/silences.ts";
+import { TargetWatch } from "../../../node/engine/recording/target-watch.ts";
+import { Wait } from "../../../node/engine/session/wait.ts";
 import { intervalMs } from "../../../node/metrics/results.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";
 
@@ -27,28 +28,30 @@ const hangs =
  */
 function outages(options) {
   const { target, agents = 3, vus = 2, names = ["/a"], thinkMs = 200, everyMs, seconds = 40, isFinal = true } = options;
-  const { isPaused = () => false, isOld = () => false, plannedSeconds = seconds, warmUpMs = 0 } = options;
+  const { isPaused = () => false, plannedSeconds = seconds, warmUpMs = 0 } = options;
   const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 1000 * plannedSeconds), [step("/")]));
   const widthMs = intervalMs(1000 * plannedSeconds);
   const reports = Array.from({ length: agents }, (_, agent) => {
     const report = new RunReport("run", `agent-${agent}`, plan, 0);
     const { arena } = report.addArena();
-    const silences = Silences.of(
-      isOld(agent) ? new RunReport("run", "", plan, 0).addArena().arena.series : arena.series,
-    );
+    const watch = TargetWatch.of(arena.series);
     const starts = everyMs
-      ? Array.from({ length: Math.ceil((1000 * seconds) / everyMs / agents) }, (_, i) => (i * agents + agent) * everyMs)
+      ? Array.from(
+          { length: Math.ceil((1000 * (options.loadSeconds ?? seconds)) / everyMs / agents) },
+          (_, i) => (i * agents + agent) * everyMs,
+        )
       : Array.from({ length: vus }, (_, vu) => ((agent * vus + vu) * thinkMs) / (agents * vus));
-    const users = starts.map((dueMs, vu) => ({ vu, dueMs, step: 0, sent: null }));
+    const users = starts.map((dueMs, vu) => ({ vu, dueMs, step: 0, sent: null, wait: new Wait(watch.openCalls) }));
     const advance = (user, nowMs) => {
       const name = names[user.step];
-      const endpoint = silences.endpoint(name);
       if (user.sent === null) {
         const { tookMs, error = null } = target({ name, atMs: nowMs, agent, vu: user.vu });
-        return Object.assign(user, { dueMs: nowMs + tookMs, sent: { nowMs, error, ticket: endpoint.hold(nowMs) } });
+        user.wait.begin(watch.endpoint(name), nowMs);
+        user.wait.open({}, false);
+        return Object.assign(user, { dueMs: nowMs + tookMs, sent: { error } });
       }
-      endpoint.release(user.sent.ticket);
-      endpoint.ended(user.sent.nowMs, nowMs, user.sent.error);
+      user.wait.close();
+      user.wait.end({ status: 0, error: user.sent.error, endMs: nowMs }, user.sent.error !== null);
       arena.requestEnded(Math.floor(nowMs / widthMs), user.sent.error !== null);
       const tags = [{ name: "kind", value: user.sent.error, isReserved: true }];
       if (user.sent.error !== null) arena.series.failure(arena.series.intern({ metric: "failures", tags }, "failures"));
@@ -61,15 +64,25 @@ function outages(options) {
     };
     for (let nowMs = 0; nowMs < 1000 * seconds; nowMs += STEP_MS) {
       if (isPaused(nowMs, agent)) continue;
-      silences.look(nowMs, nowMs);
+      watch.look(nowMs, nowMs);
       for (const user of users) while (user.dueMs <= nowMs) advance(user, nowMs);
     }
-    if (isFinal) silences.close();
+    if (isFinal) watch.close();
     return report.snapshot(1000 * seconds, true);
   });
   const counts = { planned: agents, reported: agents, lost: 0, coverage: 1 };
-  const input = { merged: merge(plan, reports), agents: counts, elapsedMs: 1000 * seconds, widthMs, warmUpMs, isFinal };
-  return outagesOf(input).outages ?? [];
+  const input = {
+    plan: { ...plan, warmUpMs },
+    merged: merge(plan, reports),
+    agents: counts,
+    unreported: [],
+    vuLedger: null,
+    iterations: { scheduled: 0, lost: 0 },
+    elapsedMs: 1000 * seconds,
+    widthMs,
+    isFinal,
+  };
+  return timelineOf(input, 0).outages ?? [];
 }
 
 /** Compares the times to within `slackS`, and all else exactly. */
@@ -159,12 +172,6 @@ test("a paused generator is no outage, and does not hide one", () => {
   assertOutages({ target: hangs(10, 25), isPaused: (nowMs) => nowMs > 15_000 && nowMs < 18_000 }, [TOTAL]);
 });
 
-test("an agent of the last release, which reports no silences, contradicts one only by its successes", () => {
-  const isOld = (agent) => agent === 0;
-  assertOutages({ target: hangs(10, 25), isOld }, [TOTAL]);
-  assertOutages({ target: hangs(10, 25, ({ agent }) => agent > 0), isOld }, []);
-});
-
 test("a target that was never reached, a short silence and one in the warm-up are no outage", () => {
   assertOutages({ target: () => REFUSED }, []);
   assertOutages({ target: hangs(10, 12.5) }, []);
@@ -190,4 +197,9 @@ test("an endpoint with a wrong port is no outage, and does not hide one", () => 
   for (const load of [{}, { agents: 1, vus: 1, thinkMs: 4000 }])
     assertOutages({ target: beside(() => FAST), names, ...load }, []);
   assertOutages({ target: beside(hangs(10, 25)), names }, [{ ...TOTAL, endpoints: ["/a"] }]);
+});
+
+test("the slowest requests, which outlast the load, are no outage", () => {
+  const target = ({ atMs }) => ({ tookMs: [2000, 6000, 9900].includes(atMs) ? 14_000 : STEP_MS });
+  for (const agents of [1, 3]) assertOutages({ target, agents, everyMs: 100, loadSeconds: 10, seconds: 25 }, []);
 });
