@@ -75,8 +75,9 @@ it("a teardown that nobody began does not hide the loss of the quorum", () => {
 it("the generator's delay explains a crossed threshold only if it is at least half of the excess", () => {
   const isBlamed = (expression, value, requests, ms) => {
     const addedDelay = { requests, "p(95)": ms, "p(99)": ms, max: ms };
+    const readDelay = { requests, med: ms, max: ms };
     const thresholds = [{ metric: "http_req_duration", expression, ok: false, value }];
-    const { outcome } = withOutcome(run({ thresholds, generator: { verdict: "strained", addedDelay } }));
+    const { outcome } = withOutcome(run({ thresholds, generator: { verdict: "strained", addedDelay, readDelay } }));
     return /generator/.test(outcome.reasons.join());
   };
   assert.equal(isBlamed("p(95)<200", 300, 100, 50), true);

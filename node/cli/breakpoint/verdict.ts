@@ -2,13 +2,14 @@
 
 import type { MovedSeries, Summary, ThresholdResult } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
-import { MIN_EXPLAINED_FRACTION, ownDelayMs, sharedPauses } from "../../summary/comparing/busy-machine.ts";
+import { ownDelayMs, sharedPauses } from "../../summary/comparing/busy-machine.ts";
 import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
 import { isHeldUpByTarget } from "../../summary/judging/happened.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
+import { MIN_EXPLAINED_FRACTION } from "../../summary/judging/own-delay.ts";
 import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";

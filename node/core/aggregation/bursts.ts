@@ -15,14 +15,17 @@ const TIMES_THE_QUIETEST = 3;
 /** A cut needs this G-statistic, and more in a long run, which has more places to try. Chance reaches it in under 1 of 1,000 runs. */
 const MIN_EVIDENCE = 16;
 
-export interface Burst {
+interface Tally {
+  readonly events: number;
+  readonly requests: number;
+}
+
+export interface Burst extends Tally {
   readonly fromMs: number;
   readonly untilMs: number;
   /** The first and the last slot with an event. */
   readonly first: number;
   readonly last: number;
-  readonly events: number;
-  readonly requests: number;
 }
 
 /** The slots from `from` up to, but not including, `until`. */
@@ -36,13 +39,16 @@ interface Part {
  * `isNeverUsual`, the quietest part can be a burst too.
  */
 export function burstsOf(counts: Counts, requests: readonly number[], gapMs: number, isNeverUsual = false): Burst[] {
-  if (sum([...counts.values()]) < MIN_EVENTS) return [];
   const events = Array.from(requests, (_, slot) => counts.get(slot) ?? 0);
+  if (sum(events) < MIN_EVENTS) return [];
   const totals = new Totals(events, requests);
   const parts = segmented(totals, requests.length);
-  const quietest = parts.reduce((least, part) => Math.min(least, totals.oddsIn(part, 1)), isNeverUsual ? 0 : Infinity);
+  const quietest = parts.reduce((least, part) => (totals.oddsIn(part) < totals.oddsIn(least) ? part : least));
+  const standsOut = (part: Part): boolean =>
+    totals.oddsIn(part) > TIMES_THE_QUIETEST * totals.oddsIn(quietest) &&
+    evidenceOf(totals.in(part), totals.in(quietest)) >= MIN_EVIDENCE;
   const isBurst = (part: Part): boolean =>
-    totals.eventsIn(part) >= MIN_SHARE * totals.requestsIn(part) && totals.oddsIn(part) > TIMES_THE_QUIETEST * quietest;
+    totals.eventsIn(part) >= MIN_SHARE * totals.requestsIn(part) && (isNeverUsual || standsOut(part));
   const joined: { first: number; last: number }[] = [];
   for (const { from, until } of parts.filter(isBurst)) {
     const own = events.slice(from, until);
@@ -74,10 +80,12 @@ class Totals {
     return this.#requests[until]! - this.#requests[from]!;
   }
 
-  /** A short part may have had no event by chance, so it counts as the quietest only with one `more`. */
-  oddsIn(part: Part, more = 0): number {
-    const others = this.requestsIn(part) - this.eventsIn(part);
-    return others > 0 ? (this.eventsIn(part) + more) / others : Number.POSITIVE_INFINITY;
+  in(part: Part): Tally {
+    return { events: this.eventsIn(part), requests: this.requestsIn(part) };
+  }
+
+  oddsIn(part: Part): number {
+    return this.eventsIn(part) / (this.requestsIn(part) - this.eventsIn(part));
   }
 
   /**
@@ -105,16 +113,20 @@ class Totals {
     return best;
   }
 
-  /** Returns the G-statistic for a share inside `inner` that differs from the share in the rest of `outer`. */
+  /** Compares `inner` with the rest of `outer`. */
   evidenceFor(inner: Part, outer: Part): number {
-    const [events, requests] = [this.eventsIn(inner), this.requestsIn(inner)];
-    const [allEvents, allRequests] = [this.eventsIn(outer), this.requestsIn(outer)];
-    const apart = likelihood(events, requests) + likelihood(allEvents - events, allRequests - requests);
-    return 2 * (apart - likelihood(allEvents, allRequests));
+    const [own, all] = [this.in(inner), this.in(outer)];
+    return evidenceOf(own, { events: all.events - own.events, requests: all.requests - own.requests });
   }
 }
 
-function likelihood(events: number, requests: number): number {
+/** Returns the G-statistic for two shares that differ. */
+function evidenceOf(a: Tally, b: Tally): number {
+  const both = { events: a.events + b.events, requests: a.requests + b.requests };
+  return 2 * (likelihood(a) + likelihood(b) - likelihood(both));
+}
+
+function likelihood({ events, requests }: Tally): number {
   const term = (count: number): number => (count > 0 ? count * Math.log(count / requests) : 0);
   return term(events) + term(requests - events);
 }
@@ -139,13 +151,11 @@ function burstOf(first: number, last: number, totals: Totals): Burst {
     const fraction = last - first < 2 ? 1 : Math.min(1, eventsAt(slot) / Math.max(1, eventsAt(inside)));
     return fraction * (startMsOf(slot + 1) - startMsOf(slot));
   };
-  const whole = { from: first, until: last + 1 };
   return {
     fromMs: startMsOf(first + 1) - coveredMs(first, first + 1),
     untilMs: startMsOf(last) + coveredMs(last, last - 1),
     first,
     last,
-    events: totals.eventsIn(whole),
-    requests: totals.requestsIn(whole),
+    ...totals.in({ from: first, until: last + 1 }),
   };
 }

@@ -6,10 +6,9 @@ import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { isLoopbackHost } from "../../plan/syntax/url.ts";
 import { sizeText } from "../change-view.ts";
 import { duration } from "../format.ts";
+import { addedMs, MIN_EXPLAINED_FRACTION } from "../judging/own-delay.ts";
 import { baseName, trendOf } from "../metrics.ts";
 
-/** The generator's delay explains a change only if its own estimate is at least this part of the change. */
-export const MIN_EXPLAINED_FRACTION = 0.5;
 /** The generator's waits differ by less than this factor between runs on an equally busy machine. */
 const MIN_WAIT_RATIO = 1.5;
 /**
@@ -35,22 +34,13 @@ const isOfFailures = ({ metric, statistic }: Change): boolean =>
   statistic === "failures" || baseName(metric) === "http_req_failed";
 
 /** Returns the generator's own estimate of what it has added to a time, if that has inflated the run's timings. */
-export function ownDelayMs(
-  { generator, requests }: Summary,
-  { metric, statistic }: Pick<Change, "metric" | "statistic">,
-): number {
-  const { readDelay, addedDelay } = generator;
-  if (readDelay === undefined) return 0;
+export function ownDelayMs(summary: Summary, { metric, statistic }: Pick<Change, "metric" | "statistic">): number {
   // The percentiles are those of all requests, and one step may have had most of the delays.
-  if (addedDelay === undefined || metric !== "http_req_duration") return readDelay.max;
-  if (statistic === "p(95)" || statistic === "p(99)") return addedDelay[statistic];
-  // The handshakes of a small run delay its first requests, and leave the typical one as it is.
-  if (statistic === "med" && 2 * readDelay.requests < requests.total) return 0;
-  return statistic === "med" || statistic === "avg" ? readDelay.med : readDelay.max;
+  return addedMs(summary, metric === "http_req_duration" ? statistic : "max");
 }
 
-/** Returns true if the pauses of a run, and `addedMs` of other waits, are enough to have caused a change. */
-function isWithinPauses(summary: Summary, change: Change, addedMs = 0): boolean {
+/** Returns true if the pauses of a run, and `otherMs` of other waits, are enough to have caused a change. */
+function isWithinPauses(summary: Summary, change: Change, otherMs = 0): boolean {
   const { statistic, before, after } = change;
   const paused = sharedPauses(summary);
   // Pauses can have failed only the requests that they met.
@@ -59,7 +49,7 @@ function isWithinPauses(summary: Summary, change: Change, addedMs = 0): boolean 
   // VUs also wait for the generator, which doubles the effect on a throughput.
   if (after < before) return after >= before * running ** 2;
   const { avgWaitMs = 0, maxMs = 0 } = (paused > 0 && summary.generator.pauses) || {};
-  const waitedMs = avgWaitMs + (statistic === "med" ? 0 : maxMs) + addedMs;
+  const waitedMs = avgWaitMs + (statistic === "med" ? 0 : maxMs) + otherMs;
   const stretchedMs = before / running - before;
   // A pause cannot have stretched the target's work by more than it lasted, whereas the waits are only estimated.
   const maxRiseMs = stretchedMs + MAX_WAITS_PER_REQUEST * waitedMs;

@@ -5,10 +5,11 @@ import { ANY_SEGMENT, covers } from "../../common/url-pattern.ts";
 import type { Summary, Trend } from "../../core/summary-type.ts";
 import { METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { missingLoad } from "../judging/missing-load.ts";
+import { MIN_EXPLAINED_FRACTION } from "../judging/own-delay.ts";
 import { baseName, durationsOfRun, isTrend, trendOf } from "../metrics.ts";
 import { endpointsOf, type NamedStep } from "../selection.ts";
 import { measuredSeconds, measuredIterations, hasOnlyWarmedUp } from "../warm-up.ts";
-import { MIN_EXPLAINED_FRACTION, ownDelayMs } from "./busy-machine.ts";
+import { ownDelayMs } from "./busy-machine.ts";
 import { isSameLoad } from "./same-test.ts";
 
 export interface Figure {

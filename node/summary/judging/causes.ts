@@ -7,7 +7,7 @@ import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { rootOf, variableOf } from "../shared-causes.ts";
 import { errorCount } from "./counts.ts";
-import { plain, type Reason } from "./reason.ts";
+import { MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
 
 export function baselineClause({ runs, worse, drift, blind }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
@@ -60,7 +60,8 @@ export function failedRequests(summary: Summary): Reason[] {
     const text = `${top.name} did not capture ${top.reason}, so ${share} failed`;
     return [{ text, brief: `${top.name} did not capture ${variableOf(top)}` }];
   }
-  return [{ text: `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`, brief: `${share} failed` }];
+  const text = `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`;
+  return [{ text, brief: text.length > MAX_QUOTED_CHARS ? `${share} failed` : text, clause: `${share} failed` }];
 }
 
 /** Names the measured calls that have failed although their requests may not have. The totals leave those calls out. */

@@ -2,6 +2,7 @@
 
 import { EXIT } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { MAX_QUOTED_CHARS } from "./reason.ts";
 import { type Rule, RULES } from "./rules.ts";
 
 export interface Finding extends Pick<Rule, "topic" | "weight" | "label" | "explains" | "toldBy"> {
@@ -19,9 +20,6 @@ export interface Warning {
   readonly text: string;
 }
 
-/** A headline quotes a test's own error up to this length. A longer one is given in full among the warnings. */
-const MAX_QUOTED_CHARS = 240;
-
 /** Returns the findings, the most serious first. */
 export function findingsOf(summary: Summary, rules = RULES): Finding[] {
   return rules.flatMap(({ find, clause, warning, isNamed, exitCode = EXIT.pass, when: _when, ...rule }) =>
@@ -35,7 +33,10 @@ export function findingsOf(summary: Summary, rules = RULES): Finding[] {
         exitCode,
         text,
         brief,
-        clause: typeof clause === "function" ? clause(summary) : (clause ?? brief),
+        clause:
+          typeof clause === "function"
+            ? clause(summary)
+            : (clause ?? (typeof found === "string" ? brief : (found.clause ?? brief))),
         warning: warning === undefined ? null : warning === true ? own : warning(summary),
       };
     }),

@@ -12,6 +12,9 @@ const MIN_STARVED_FRACTION = 0.5;
 /** A shorter run can lose half of its time to one stall of the machine. */
 const MIN_STARVED_SECONDS = 3;
 
+/** The generator's delay explains an effect only if its own estimate is at least this part of it. */
+export const MIN_EXPLAINED_FRACTION = 0.5;
+
 const TIMING = {
   kernel: "a response's time ends when it arrives, even if the generator is busy",
   read: "a response's time includes any wait for a busy generator to read it",
@@ -27,6 +30,18 @@ export function addedText({ addedDelay, readDelay }: Summary["generator"]): stri
   const atP95 = addedDelay["p(95)"] === 0 ? "" : `${wholeMs(addedDelay["p(95)"])} to p(95) and `;
   const of = readDelay?.sparesDurations ? " of the time to first byte or event" : "";
   return `up to ${atP95}${wholeMs(addedDelay["p(99)"])} to p(99)${of}`;
+}
+
+/** Returns the generator's own estimate of what it has added to a statistic of all requests, if its timings are inflated. */
+export function addedMs({ generator: { readDelay, addedDelay }, requests }: Summary, statistic: string): number {
+  if (readDelay === undefined || addedDelay === undefined) return readDelay?.max ?? 0;
+  const percentile =
+    statistic === "med" ? 50 : statistic === "min" ? 0 : Number(/^p\((.*)\)$/.exec(statistic)?.[1] ?? 100);
+  const affected = Math.max(readDelay.requests, addedDelay.requests);
+  // The handshakes of a small run delay its first requests, and leave the typical one as it is.
+  if (affected < (1 - percentile / 100) * requests.total) return 0;
+  if (statistic === "avg" || percentile <= 50) return readDelay.med;
+  return percentile > 99 ? readDelay.max : addedDelay[percentile <= 95 ? "p(95)" : "p(99)"];
 }
 
 export function inflation(generator: Summary["generator"]): Reason {

@@ -1,9 +1,14 @@
 // Defines what a rule of the verdict finds.
 
+/** A headline quotes an error up to this length. A longer one is given in full below it. */
+export const MAX_QUOTED_CHARS = 240;
+
 /** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
 export interface Reason {
   readonly text: string;
   readonly brief: string;
+  /** Replaces `brief` in the headline of a passed run. */
+  readonly clause?: string;
   readonly fraction?: number;
 }
 

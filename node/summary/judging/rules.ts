@@ -225,6 +225,7 @@ const OF_CAUSES: readonly Rule[] = [
     when: "Requests failed. As in k6, that alone changes no exit code.",
     weight: "cause of failure",
     find: failedRequests,
+    toldBy: "errors",
     explains: UNTESTED,
   },
   {

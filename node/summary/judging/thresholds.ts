@@ -5,7 +5,7 @@ import { type Expression, readExpression } from "../../plan/syntax/thresholds.ts
 import { baseName, measuredText } from "../metrics.ts";
 import { briefName, endpointText, periodsOf } from "../periods.ts";
 import { isFailing } from "../state.ts";
-import { inflation } from "./own-delay.ts";
+import { addedMs, inflation, MIN_EXPLAINED_FRACTION } from "./own-delay.ts";
 import type { Reason } from "./reason.ts";
 
 const REQUEST_DURATION = /^(?:http|grpc)_req_(?:duration|latency)$/;
@@ -16,9 +16,6 @@ const OF_ALL_ENDPOINTS = /^\w+(?:\{expected_response:\s*true\})?$/;
 /** An endpoint is named if it has this part of the requests at fault, and they are this many times as common in it. */
 const MIN_BLAMED_FRACTION = 0.5;
 const TIMES_THE_OTHERS = 2;
-
-/** The generator explains a crossed threshold if its own estimate of its delay is this part of the excess. */
-const MIN_EXPLAINED_FRACTION = 0.5;
 
 export function crossedReasons(summary: Summary): Reason[] {
   const crossed = summary.thresholds.filter(isFailing);
@@ -67,7 +64,8 @@ export function ownDelay(summary: Summary): Reason[] {
   const explained = summary.thresholds.filter(isFailing).filter((one) => {
     const limit = upperLimitOf(one);
     if (limit === null || one.value === null) return false;
-    return ownDelayMs(baseName(one.metric), limit, summary) >= MIN_EXPLAINED_FRACTION * (one.value - limit.bound);
+    const delayMs = ownDelayMs(baseName(one.metric), limit, summary);
+    return delayMs > 0 && delayMs >= MIN_EXPLAINED_FRACTION * (one.value - limit.bound);
   });
   if (explained.length === 0) return [];
   if (explained.some(({ metric }) => REQUEST_TIME.test(metric))) return [inflation(summary.generator)];
@@ -76,23 +74,14 @@ export function ownDelay(summary: Summary): Reason[] {
   return [{ text, brief: "the timings include the generator's own delay" }];
 }
 
-/** Returns the most that the generator may have added to one statistic of a metric, or -Infinity if it has added nothing. */
+/** Returns the most that the generator may have added to one statistic of a metric. */
 function ownDelayMs(metric: string, { aggregator }: Expression, summary: Summary): number {
-  const { generator, requests, durationSeconds } = summary;
-  const { addedDelay, readDelay } = generator;
-  const percentile = typeof aggregator === "object" ? aggregator.percentile : { min: 0, med: 50 }[aggregator as string];
-  const beyond = 1 - (percentile ?? 100) / 100;
-  if (!REQUEST_TIME.test(metric)) {
-    // An iteration, a group or a time of the script's own includes every wait for the generator, which nothing measures.
-    const overloaded = periodsOf(summary).filter(({ kind }) => kind === "overloaded");
-    const seconds = overloaded.reduce((sum, one) => sum + one.seconds, 0);
-    return seconds > 0 && seconds >= beyond * durationSeconds ? 1000 * seconds : Number.NEGATIVE_INFINITY;
-  }
-  if (readDelay?.sparesDurations && REQUEST_DURATION.test(metric)) return Number.NEGATIVE_INFINITY;
-  if (addedDelay === undefined) return readDelay?.med ?? Number.NEGATIVE_INFINITY;
-  const affected = addedDelay.requests / Math.max(1, requests.total, addedDelay.requests);
-  if (affected === 0 || affected < beyond) return Number.NEGATIVE_INFINITY;
-  if (aggregator === "avg") return affected * (readDelay?.med ?? addedDelay["p(95)"]);
-  if (beyond >= 0.5) return readDelay?.med ?? addedDelay["p(95)"];
-  return addedDelay[percentile! <= 95 ? "p(95)" : percentile! <= 99 ? "p(99)" : "max"];
+  if (summary.generator.readDelay?.sparesDurations && REQUEST_DURATION.test(metric)) return 0;
+  const isPercentile = typeof aggregator === "object";
+  if (REQUEST_TIME.test(metric)) return addedMs(summary, isPercentile ? `p(${aggregator.percentile})` : aggregator);
+  // An iteration, a group or a time of the script's own includes every wait for the generator, which nothing measures.
+  const overloaded = periodsOf(summary).filter(({ kind }) => kind === "overloaded");
+  const seconds = overloaded.reduce((sum, one) => sum + one.seconds, 0);
+  const beyond = isPercentile ? 1 - aggregator.percentile / 100 : aggregator === "med" ? 0.5 : 0;
+  return seconds >= beyond * summary.durationSeconds ? 1000 * seconds : 0;
 }

@@ -9,6 +9,7 @@ import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../f
 import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { periodsOf } from "../periods.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
 import { attemptsOf } from "./counts.ts";
@@ -235,16 +236,16 @@ export function aborted({ abort, teardown }: Summary): string[] {
     .map((reason) => withoutPrefix(reason) || "the script called test.abort()");
 }
 
-export function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
+export function planLimits(summary: Summary): string[] {
+  const { dropped, scheduled } = summary.iterations;
   const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => (dropped[reason] ?? 0) > 0);
   const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
   if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
   const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
-  const causes = reasons.map((reason) =>
-    reason === "max_vus"
-      ? "all VUs were busy (raise maxVUs, unless the target hung)"
-      : "the time ran out (raise maxDuration)",
-  );
+  const ofTarget = periodsOf(summary).filter(({ side }) => side === "target");
+  const hasWaited = 2 * ofTarget.reduce((sum, { withoutVu = 0 }) => sum + withoutVu, 0) > (dropped["max_vus"] ?? 0);
+  const busy = `all VUs were busy (${hasWaited ? "they waited for the target" : "raise maxVUs, unless the target hung"})`;
+  const causes = reasons.map((reason) => (reason === "max_vus" ? busy : "the time ran out (raise maxDuration)"));
   return [
     `${share} were dropped, because ${causes.join(" or ")}; a threshold on dropped_iterations can fail such a run`,
   ];

@@ -54,7 +54,7 @@ test("only the statistics that exceed --max-worse are listed", async () => {
     err,
     "warning: it takes 5 baselines to know how much runs differ by chance; until you have that many earlier runs, the comparison is rough\n" +
       "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n" +
-      "FAILED: http_req_duration med is 20% worse than the baseline, maybe by chance\n",
+      "FAILED: http_req_duration med is 20% worse than the baseline, maybe by chance; 3 figures are worse; 12 of 89776 requests failed\n",
   );
 });
 
