@@ -266,6 +266,8 @@ export const PERIOD = v.object({
   count: optional(amount),
   /** For `errors`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
   detail: optional(v.string()),
+  /** For `errors`, the less frequent causes of the same time. */
+  otherDetails: optional(v.array(v.string())),
   /** The fraction of that time's requests or load that was affected. */
   share: optional(amount),
   /** Set if every request of that time was affected, or with `no_quorum` the whole swarm. */

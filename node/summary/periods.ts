@@ -15,7 +15,8 @@ const MAX_NAMES = 3;
 const MAX_NAME_COLUMNS = 80;
 
 const ERROR_TEXTS: ReadonlyMap<string, string> = new Map([
-  ["reset", "closed connections"],
+  ["refused", "refused connections"],
+  ["reset", "connection resets"],
   ["timeout", "timeouts"],
   ["dns", "DNS errors"],
   ["tls", "TLS errors"],
@@ -77,8 +78,8 @@ export function currentPeriod(summary: Summary): Period | undefined {
 }
 
 /** Returns the few words with which a chart marks a period. */
-export function periodLabel({ kind, detail }: Period): string {
-  return kind === "errors" && detail !== undefined ? printable(detail) : LABELS[kind];
+export function periodLabel({ kind, detail, otherDetails }: Period): string {
+  return kind === "errors" && detail !== undefined && otherDetails === undefined ? printable(detail) : LABELS[kind];
 }
 
 /** Says what happened, for how long and when, as in "the target did not answer for 15s, starting at 4s". */
@@ -106,10 +107,13 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
     case "no_answer":
       return `the target ${isNow ? "has not answered" : "did not answer"}${endpoints && ` ${endpoints}`}`;
     case "errors": {
-      const which = `${total ? "every" : "some"} ${nounOf(summary)}${total ? "" : "s"}`;
+      const noun = nounOf(summary);
+      const which = total || (period.outage && endpoints) ? `every ${noun}` : `${noun}s`;
       const to = endpoints && ` to ${endpoints}`;
-      if (detail === "refused") return `the target ${isNow ? "has refused" : "refused"} ${which}${to}`;
-      return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${errorText(detail, summary)}`;
+      const causes = [detail, ...(period.otherDetails ?? [])].map((cause) => errorText(cause, summary));
+      if (detail === "refused" && causes.length === 1)
+        return `the target ${isNow ? "has refused" : "refused"} ${which}${to}`;
+      return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${firstNames(causes, MAX_NAMES)}`;
     }
     case "slow":
       return `the target ${was} slow${endpoints && ` on ${endpoints}`}`;
@@ -149,7 +153,7 @@ function errorText(detail = "other", { failures = [], steps }: Summary): string 
 function sizeOf(period: Period, summary: Summary): string[] {
   const { kind, total, names = [], count = 0, share = 0, slowMs, usualMs } = period;
   const requests = counted(count, nounOf(summary));
-  if (kind === "errors") return [total ? requests : `${requests}, ${Math.ceil(100 * share)}% of that time's`];
+  if (kind === "errors") return [total ? `all ${requests}` : `${requests}, ${Math.ceil(100 * share)}% of that time's`];
   if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
     return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
   if (names.length === 0) return [];

@@ -7,6 +7,9 @@
 import { type Counts, startMsOf } from "../../metrics/series/per-second.ts";
 import { sum } from "./sums.ts";
 
+/** Bursts with less time between them are one. */
+export const MAX_GAP_MS = 2000;
+
 /** A burst has at least this many events, and this share of the requests. Less shows only in the list of failures. */
 const MIN_EVENTS = 5;
 const MIN_SHARE = 0.02;
@@ -23,9 +26,6 @@ interface Tally {
 export interface Burst extends Tally {
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The first and the last slot with an event. */
-  readonly first: number;
-  readonly last: number;
 }
 
 /** The slots from `from` up to, but not including, `until`. */
@@ -58,6 +58,13 @@ export function burstsOf(counts: Counts, requests: readonly number[], gapMs: num
     else joined.push({ first, last });
   }
   return joined.map(({ first, last }) => burstOf(first, last, totals)).filter((one) => one.events >= MIN_EVENTS);
+}
+
+/** Returns true if `count` failures in a row are too many to be chance, among all the requests of `all`. */
+export function isUnusualRow(count: number, all: Tally): boolean {
+  const others = { events: Math.max(0, all.events - count), requests: Math.max(0, all.requests - count) };
+  const evidence = evidenceOf({ events: count, requests: count }, others);
+  return count >= MIN_EVENTS && evidence >= MIN_EVIDENCE + 2 * Math.log(all.requests);
 }
 
 /** Sums the events and the requests of any part in constant time. */
@@ -154,8 +161,6 @@ function burstOf(first: number, last: number, totals: Totals): Burst {
   return {
     fromMs: startMsOf(first + 1) - coveredMs(first, first + 1),
     untilMs: startMsOf(last) + coveredMs(last, last - 1),
-    first,
-    last,
     ...totals.in({ from: first, until: last + 1 }),
   };
 }

@@ -1,7 +1,9 @@
 // What the detectors of the timeline share: what they read, and the form in which they return a period.
 
-import { type Counts, countsOf, WHERE } from "../../metrics/series/per-second.ts";
+import { LAST_INTERVAL } from "../../metrics/results.ts";
+import { type Counts, countsOf, slotAt, WHERE } from "../../metrics/series/per-second.ts";
 import { type Gauge, OTHER } from "../../metrics/series/series.ts";
+import { ANSWERS } from "../../metrics/series/silences.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { IterationCounts, Period, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -10,6 +12,8 @@ import type { VuLedger } from "./vu-time.ts";
 
 /** A period that was last seen longer ago than this has ended. Reports are up to two seconds old. */
 export const MAX_AGE_MS = 3000;
+/** Two detectors date one moment up to this far apart. */
+export const SLACK_MS = 1500;
 
 /** All times of the timeline count from the start of the run. */
 export interface TimelineInput {
@@ -34,13 +38,15 @@ export interface Span {
   readonly untilMs: number;
 }
 
-type Details = Pick<Period, "count" | "detail" | "share" | "slowMs" | "usualMs">;
+type Details = Pick<Period, "count" | "detail" | "otherDetails" | "share" | "slowMs" | "usualMs">;
 
 export interface Found extends Span, Details {
   readonly kind: Period["kind"];
   readonly names?: readonly string[];
   readonly isTotal?: boolean;
   readonly isOutage?: boolean;
+  /** True for errors that came only after a long wait. */
+  readonly hasWaited?: boolean;
   readonly isOngoing: boolean;
   /** The load that a period has cost is known only once all periods are. */
   missedIterations?: number;
@@ -76,4 +82,36 @@ export function namesAround(span: Span, { merged }: TimelineInput, metric: strin
     .filter(({ value }) => (value as Gauge).min < span.untilMs + 1000 && (value as Gauge).max > span.fromMs - 1000)
     .map((series) => tagOf(series, "name"));
   return names.includes(OTHER) ? [] : names.sort(compareText);
+}
+
+/** Returns the successful requests of each slot. Those of a wider interval are spread evenly over its slots. */
+export function successesOf(input: TimelineInput, events: Counts): number[] {
+  const { merged, widthMs, elapsedMs } = input;
+  const lastSlot = Math.max(slotAt(elapsedMs - 1), [...events.keys()].at(-1) ?? 0);
+  const successes = new Array<number>(lastSlot + 1).fill(0);
+  for (const { index, requests, failed } of merged.intervals) {
+    const untilMs = index === LAST_INTERVAL ? elapsedMs : Math.min(elapsedMs, (index + 1) * widthMs);
+    const first = Math.min(lastSlot, slotAt(index * widthMs));
+    const last = Math.max(first, slotAt(untilMs - 1));
+    for (let slot = first; slot <= last; slot++) successes[slot]! += (requests - failed) / (last - first + 1);
+  }
+  return successes;
+}
+
+export function endpointCountOf({ merged }: TimelineInput): number {
+  const names = merged.readings.tableOf(ANSWERS.first).by("endpoint");
+  return names.size - Number(names.has(""));
+}
+
+/** Groups the periods that cover about the same time and are `alike`. Each group begins with the one of the most requests. */
+export function concurrent(all: readonly Found[], alike: (a: Found, b: Found) => boolean = () => true): Found[][] {
+  const groups: Found[][] = [];
+  const isWith = (a: Found, b: Found): boolean =>
+    2 * overlapMs(a, b) > Math.max(lengthOf(a), lengthOf(b)) && alike(a, b);
+  for (const one of all.toSorted((a, b) => b.count! - a.count!)) {
+    const group = groups.find(([main]) => isWith(main!, one));
+    if (group === undefined) groups.push([one]);
+    else group.push(one);
+  }
+  return groups;
 }

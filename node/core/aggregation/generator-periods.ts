@@ -18,6 +18,7 @@ const TOGETHER_MS = 2000;
 export const TAKEOVER_MS = (LEASE_WINDOWS + 1) * WINDOW_MS;
 /** Drops go on for this long after their cause, until the backlog is gone. */
 const RECOVERY_MS = 3000;
+const MIN_LATE = 10;
 
 const OF_CPU = ["late"];
 const OF_RESOURCES = ["no_connection"];
@@ -35,7 +36,7 @@ export function generatorPeriodsOf(input: TimelineInput, ofTarget: readonly Foun
   const lost = lostAgentsOf(input);
   const absent = [...lost, ...withoutQuorum(input, lost)];
   const waits = ofTarget.filter(
-    ({ kind, detail }) => kind !== "errors" || detail === "timeout" || detail === "status 504",
+    ({ kind, detail, hasWaited }) => kind !== "errors" || detail === "timeout" || detail === "status 504" || hasWaited,
   );
   const overloaded = overloadedOf(input, dropsOf(drops, OF_CPU), absent);
   const limited = (kind: Found["kind"], reasons: readonly string[], causes: readonly Found[]): Found[] => {
@@ -51,8 +52,13 @@ export function generatorPeriodsOf(input: TimelineInput, ofTarget: readonly Foun
     ...absent,
     ...overloaded,
     ...limited("overloaded", OF_RESOURCES, waits),
-    ...limited("vu_limit", OF_VUS, [...waits, ...overloaded, ...absent]),
+    ...limited("vu_limit", OF_VUS, [...waits, ...overloaded.filter(isEvident), ...absent]),
   ];
+}
+
+/** Returns false for an overload whose only sign is a few late iterations, as on any busy machine. */
+export function isEvident({ kind, count, detail, missedIterations = 0 }: Found): boolean {
+  return kind !== "overloaded" || count !== undefined || detail !== undefined || missedIterations >= MIN_LATE;
 }
 
 function lostAgentsOf(input: TimelineInput): Found[] {
@@ -78,7 +84,7 @@ function lostAgentsOf(input: TimelineInput): Found[] {
 function withoutQuorum(input: TimelineInput, lost: readonly Found[]): Found[] {
   const counts = allCounts(input, PER_SECOND.noLease);
   return chainsOf(counts).map((chain) => {
-    const agents = agentsIn(chain, input, PER_SECOND.noLease);
+    const agents = agentsIn(chain, counts, PER_SECOND.noLease, input);
     const gone = sum(lost.filter((one) => overlap(one, chain)).map(({ count }) => count!));
     const isTotal = 2 * (agents.count + gone) >= input.membersAt(chain.fromMs);
     return { ...foundOf("no_quorum", chain, input), ...(isTotal ? { isTotal, count: agents.count } : agents) };
@@ -95,13 +101,14 @@ function overloadedOf(input: TimelineInput, late: Counts, absent: readonly Found
   let earliest = 0;
   return chainsOf(added([short, own])).map((chain) => {
     const isPaused = countIn(paused, chain) > countIn(busy, chain);
+    const [counts, metric] = isPaused ? [paused, PER_SECOND.paused] : [busy, PER_SECOND.busy];
     // A generator falls behind for some time before its first arrival expires.
     let { first } = chain;
     if (!isPaused) while (first > earliest && behind.has(first - 1)) first--;
     earliest = chain.last + 1;
     return {
       ...foundOf("overloaded", { ...chain, fromMs: startMsOf(first) }, input),
-      ...(countIn(short, chain) > 0 && agentsIn(chain, input, isPaused ? PER_SECOND.paused : PER_SECOND.busy)),
+      ...(countIn(short, chain) > 0 && agentsIn(chain, counts, metric, input)),
       ...(isPaused && { detail: "paused" }),
       missedIterations: countIn(own, chain),
     };
@@ -137,8 +144,12 @@ function foundOf(kind: Found["kind"], { fromMs, untilMs }: Span, input: Timeline
 }
 
 /** The names are left out if more agents had such a time somewhere around this one than were in it at once. */
-function agentsIn(chain: Chain, input: TimelineInput, metric: string): { count: number; names: string[] } {
-  const counts = allCounts(input, metric);
+function agentsIn(
+  chain: Chain,
+  counts: Counts,
+  metric: string,
+  input: TimelineInput,
+): { count: number; names: string[] } {
   const count = slotsOf(chain).reduce((most, slot) => Math.max(most, counts.get(slot) ?? 0), 0);
   const members = namesAround(chain, input, metric);
   return { count, names: members.length === count ? members.map(input.nameOf).sort(compareText) : [] };

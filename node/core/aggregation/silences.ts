@@ -1,9 +1,10 @@
-// Finds the periods in which the target, or one of its endpoints, answered no request of the whole swarm. Each load
-// thread reports only its own silences (metrics/series/silences.ts), so one counts if no other thread contradicts it.
+// Finds the periods in which the target, or one of its endpoints, answered no request of the whole swarm, or
+// failed all. Each load thread reports only its own silences (metrics/series/silences.ts), so one counts if no other
+// thread contradicts it.
 
 import type { Interval } from "../../metrics/results.ts";
 import { type Counter, type Gauge, OTHER, type Trend } from "../../metrics/series/series.ts";
-import { ANSWERS, SILENCE } from "../../metrics/series/silences.ts";
+import { ANSWERS, FAILING, OUTCOMES, SILENCE, type SilenceSeries } from "../../metrics/series/silences.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
 import { type Found, lengthOf, MAX_AGE_MS, overlap, type Span, type TimelineInput } from "./found-period.ts";
@@ -14,7 +15,7 @@ import { sum } from "./sums.ts";
 /** A shorter time without answers shows in the percentiles. As a headline it would push more serious findings aside. */
 export const MIN_OUTAGE_MS = 3000;
 /** Threads disagree on a time by up to this much, because child processes report in batches. */
-const SLACK_MS = 500;
+const THREAD_SLACK_MS = 500;
 /** An endpoint is a long poll if this share of its answers end a silence. A lower one would hide outages that recur. */
 const MIN_LATE_SHARE = 0.25;
 /** A silence is put down to an endpoint's slow tail if the tail alone would give this many like it in the run. */
@@ -41,7 +42,7 @@ export function silencesOf(input: TimelineInput): Found[] {
   const { readings } = input.merged;
   const names = [...readings.tableOf(SILENCE.span).by("endpoint").keys()];
   if (names.length === 0) return [];
-  const subjects = new Map(names.map((name) => [name, new Subject(name, input)]));
+  const subjects = new Map(names.map((name) => [name, new Subject(name, SILENCE, input)]));
   const endpoints = [...subjects.values()].filter(({ name }) => name !== TARGET);
   const known = new Set([...names, ...readings.tableOf(ANSWERS.first).by("endpoint").keys()]);
   known.delete(TARGET);
@@ -57,6 +58,26 @@ export function silencesOf(input: TimelineInput): Found[] {
   return [...whole, ...together(single, known.size)].sort((a, b) => a.fromMs - b.fromMs);
 }
 
+/** A time in which every request to the endpoint `name` failed. The name is empty for the whole target. */
+export interface Failing extends Silence {
+  readonly count: number;
+  /** The requests of the whole run. */
+  readonly failed: number;
+  readonly succeeded: number;
+}
+
+export function failingOf(input: TimelineInput): Failing[] {
+  const names = [...input.merged.readings.tableOf(FAILING.span).by("endpoint").keys()];
+  return names
+    .filter((name) => name !== OTHER)
+    .sort(compareText)
+    .flatMap((name) => {
+      const subject = new Subject(name, FAILING, input);
+      const outcomes = { failed: subject.sumOf(OUTCOMES.failed), succeeded: subject.sumOf(OUTCOMES.succeeded) };
+      return subject.agreed().map((one) => ({ ...one, ...outcomes, count: subject.requestsIn(one) }));
+    });
+}
+
 /** What the threads have reported on one endpoint, or on the whole target. */
 class Subject {
   readonly name: string;
@@ -65,12 +86,12 @@ class Subject {
   readonly #readings: Readings;
   #agreed: Silence[] | null = null;
 
-  constructor(name: string, input: TimelineInput) {
+  constructor(name: string, names: SilenceSeries, input: TimelineInput) {
     this.name = name;
     this.#input = input;
     this.#readings = input.merged.readings;
     this.seen = this.#readings
-      .tableOf(SILENCE.span)
+      .tableOf(names.span)
       .select({ endpoint: name })
       .filter((series) => tagOf(series, "second") !== OTHER)
       .map((series): Seen => {
@@ -79,10 +100,10 @@ class Subject {
         return {
           fromMs: min,
           untilMs: max,
-          beforeMs: this.#read<Gauge>(SILENCE.before, second)?.max ?? 0,
-          afterMs: this.#read<Gauge>(SILENCE.after, second)?.min ?? Number.POSITIVE_INFINITY,
-          threads: this.#read<Counter>(SILENCE.threads, second)?.sum ?? 0,
-          requests: this.#read<Counter>(SILENCE.requests, second)?.sum ?? 0,
+          beforeMs: this.#read<Gauge>(names.before, second)?.max ?? 0,
+          afterMs: this.#read<Gauge>(names.after, second)?.min ?? Number.POSITIVE_INFINITY,
+          threads: this.#read<Counter>(names.threads, second)?.sum ?? 0,
+          requests: this.#read<Counter>(names.requests, second)?.sum ?? 0,
         };
       });
   }
@@ -99,12 +120,20 @@ class Subject {
   /** Returns false if the endpoint has a wrong address, is always slow, or often keeps a request as long. */
   isUnusual(period: Span): boolean {
     const excessMs = lengthOf(period) - this.fastestMs;
-    if (excessMs < Math.max(this.fastestMs, MIN_OUTAGE_MS - SLACK_MS) || this.#hasWrongAddress()) return false;
+    if (excessMs < Math.max(this.fastestMs, MIN_OUTAGE_MS - THREAD_SLACK_MS) || this.#hasWrongAddress()) return false;
     if (this.#isOfTail(period)) return false;
     const between = this.#read<Trend>(ANSWERS.between)?.sketch;
     if (between === undefined) return true;
     const hasRecurred = this.seen.some((one) => 2 * lengthOf(one) >= lengthOf(period) && !overlap(one, period));
     return !hasRecurred || sketchCount(between) / between.sum < MIN_LATE_SHARE;
+  }
+
+  requestsIn(period: Span): number {
+    return sum(this.seen.filter((one) => overlap(one, period)).map(({ requests }) => requests));
+  }
+
+  sumOf(counter: string): number {
+    return this.#read<Counter>(counter)?.sum ?? 0;
   }
 
   get fastestMs(): number {
@@ -119,8 +148,8 @@ class Subject {
     const longMs = lengthOf(period) / 2;
     const agreed = this.agreed();
     const isStray = (one: Seen): boolean => lengthOf(one) >= longMs && !agreed.some((other) => overlap(one, other));
-    const waiting = sum(this.seen.filter((one) => overlap(one, period)).map(({ requests }) => requests));
-    const answers = this.#read<Counter>(ANSWERS.count)?.sum ?? 0;
+    const waiting = this.requestsIn(period);
+    const answers = this.sumOf(ANSWERS.count);
     const others = this.#countFrom(ANSWERS.long, longMs) - waiting;
     const isPoll = others >= Math.max(2, MIN_LATE_SHARE * answers);
     if (!isPoll && this.#countFrom(ANSWERS.overtaken, longMs) === 0 && !this.seen.some(isStray)) return false;
@@ -155,13 +184,13 @@ class Subject {
    */
   #isAgreed(found: Silence, silent: number): boolean {
     const { agents, isFinal } = this.#input;
-    const begun = this.#countBelow(ANSWERS.first, found.untilMs - SLACK_MS);
-    const asking = begun - this.#countBelow(ANSWERS.last, found.fromMs + SLACK_MS);
+    const begun = this.#countBelow(ANSWERS.first, found.untilMs - THREAD_SLACK_MS);
+    const asking = begun - this.#countBelow(ANSWERS.last, found.fromMs + THREAD_SLACK_MS);
     // The threads of a lost agent never say that they have ended.
     const others = asking - silent - Math.ceil((begun * agents.lost) / Math.max(1, agents.reported));
     if (others <= 0) return true;
-    const gaps = this.#countFrom(ANSWERS.gaps, lengthOf(found) - 2 * SLACK_MS);
-    const idle = isFinal ? 0 : (this.#read<Counter>(ANSWERS.idle)?.sum ?? 0);
+    const gaps = this.#countFrom(ANSWERS.gaps, lengthOf(found) - 2 * THREAD_SLACK_MS);
+    const idle = isFinal ? 0 : this.sumOf(ANSWERS.idle);
     return silent > 1 && others <= gaps + idle;
   }
 
@@ -182,7 +211,9 @@ class Subject {
 /** Cuts a period at the intervals of the time series in which requests succeeded, whichever thread has sent them. */
 function withoutSuccesses(found: Silence, { merged, widthMs }: TimelineInput): Silence[] {
   const contradicts = ({ index, requests, failed }: Interval): boolean =>
-    requests > failed && index * widthMs > found.fromMs + SLACK_MS && (index + 1) * widthMs < found.untilMs - SLACK_MS;
+    requests > failed &&
+    index * widthMs > found.fromMs + THREAD_SLACK_MS &&
+    (index + 1) * widthMs < found.untilMs - THREAD_SLACK_MS;
   const parts: Silence[] = [];
   let { fromMs } = found;
   for (const { index } of merged.intervals.filter(contradicts)) {
@@ -201,7 +232,7 @@ function ofWholeTarget(found: Silence, endpoints: readonly Subject[], known: num
   const hung = asked.filter((subject) => subject.isUnusual(found));
   const stoppedWithAll = ({ seen, fastestMs }: Subject): boolean => {
     const own = seen.filter((one) => overlap(one, found));
-    const isWithAll = ({ fromMs }: Seen): boolean => fromMs >= found.fromMs - SLACK_MS - fastestMs;
+    const isWithAll = ({ fromMs }: Seen): boolean => fromMs >= found.fromMs - THREAD_SLACK_MS - fastestMs;
     // If only one endpoint waited, the threads that reached it late do not show that the others had stopped too.
     return asked.length === 1 ? own.every(isWithAll) : own.some(isWithAll);
   };

@@ -6,7 +6,7 @@ import { nonZero } from "../../metrics/results.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import type { Outage, Period, Summary } from "../summary-type.ts";
 import { type Found, lengthOf, overlapMs, type TimelineInput } from "./found-period.ts";
-import { generatorPeriodsOf } from "./generator-periods.ts";
+import { generatorPeriodsOf, isEvident } from "./generator-periods.ts";
 import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
 import { sum } from "./sums.ts";
 import { targetPeriodsOf } from "./target-periods.ts";
@@ -48,7 +48,14 @@ export function timelineOf(
     ...ofTarget
       .filter((one) => one.untilMs > (input.plan.warmUpMs ?? 0) || one.missedIterations)
       .filter((one) => !isOwnDelay(one)),
-    ...worthTelling(others, input),
+    ...worthTelling(
+      others.filter((one) => SIDES[one.kind] === "generator"),
+      input,
+    ),
+    ...worthTelling(
+      others.filter((one) => SIDES[one.kind] === "test"),
+      input,
+    ),
   ].map((one) => periodOf(one, input));
   // What is going on now must reach the live line, however little it has cost so far.
   const { now = [], past = [] } = Object.groupBy(mostSeriousFirst(all), ({ ongoing }) => (ongoing ? "now" : "past"));
@@ -57,14 +64,17 @@ export function timelineOf(
 }
 
 function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
-  const total = (field: "missedIterations" | "missedVuMs"): number => sum(periods.map((one) => one[field] ?? 0));
-  const hasMissed = (iterations: number, vuMs: number, fraction: number): boolean =>
-    isTooMuch(iterations, input.iterations.scheduled, fraction) ||
-    isTooMuch(vuMs / 1000, sum(input.vuLedger?.plannedMs ?? []) / 1000, fraction);
-  const isLossTold = hasMissed(total("missedIterations"), total("missedVuMs"), MIN_MISSED_FRACTION);
+  const isLossTold =
+    isTooMuch(sum(periods.map((one) => one.missedIterations ?? 0)), input.iterations.scheduled, MIN_MISSED_FRACTION) ||
+    isTooMuch(
+      sum(periods.map((one) => one.missedVuMs ?? 0)) / 1000,
+      sum(input.vuLedger?.plannedMs ?? []) / 1000,
+      MIN_MISSED_FRACTION,
+    );
   return periods.filter(
     (one) =>
-      lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0) || (isLossTold && (one.missedIterations || one.missedVuMs)),
+      (isEvident(one) && lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0)) ||
+      (isLossTold && (one.missedIterations || one.missedVuMs)),
   );
 }
 
@@ -75,7 +85,7 @@ function shareOf(one: Found, input: TimelineInput): number {
 }
 
 function periodOf(one: Found, input: TimelineInput): Period {
-  const { kind, fromMs, names = [], count, detail, slowMs, usualMs, isTotal, isOutage, isOngoing } = one;
+  const { kind, fromMs, names = [], count, detail, otherDetails, slowMs, usualMs, isTotal, isOutage, isOngoing } = one;
   const seconds = (ms: number): number => Math.round(ms / 100) / 10;
   return {
     kind,
@@ -85,6 +95,7 @@ function periodOf(one: Found, input: TimelineInput): Period {
     ...(names.length > 0 && { names: names.slice(0, MAX_NAMES) }),
     ...(count !== undefined && { count }),
     ...(detail !== undefined && { detail }),
+    ...(otherDetails !== undefined && { otherDetails }),
     share: Math.round(1000 * (one.share ?? shareOf(one, input))) / 1000,
     ...(isTotal && { total: true }),
     ...(isOutage && { outage: true }),

@@ -36,7 +36,8 @@ export class WatchedEndpoint {
   readonly #own: Subject;
   readonly #target: Subject;
   readonly #failures: FailureTimes;
-  readonly #slow: SlowAnswers;
+  /** Each scenario has its own, because two of them may ask one endpoint for different work. */
+  readonly #slow: (SlowAnswers | undefined)[] = [];
   #answers = 0;
   /** The number of answers when a late one last ended a silence. */
   #answersAtSilence = 0;
@@ -61,7 +62,6 @@ export class WatchedEndpoint {
     this.#own = new Subject(watch, [{ name: "endpoint", value: name, isReserved: true }]);
     this.#target = target;
     this.#failures = failures;
-    this.#slow = new SlowAnswers(watch.series, name);
   }
 
   /** Notes a request that has had no sign of the target since `sinceMs`. */
@@ -87,7 +87,7 @@ export class WatchedEndpoint {
     }
     // The duration of a transfer does not show for how long it stood still.
     if (sentMs < this.#movedMs) this.progressed(nowMs);
-    this.succeeded(sentMs < this.#movedMs ? null : tookMs, nowMs);
+    this.succeeded(sentMs < this.#movedMs ? null : tookMs, sentMs, nowMs);
   }
 
   /** Notes a sign of the target before a request's end: its headers, a body that moves, or an upload that it reads. */
@@ -108,13 +108,14 @@ export class WatchedEndpoint {
   }
 
   /** `waitedMs` is null if the request was owed nothing more at its end, as a stream is. */
-  succeeded(waitedMs: number | null, nowMs: number): void {
-    const { startMs, awakeMs, lookedMs } = this.#watch;
-    this.#failures.succeeded(nowMs - startMs);
-    if (waitedMs === null) return;
-    this.answered(nowMs - waitedMs, nowMs);
-    const wasAwake = nowMs - waitedMs >= awakeMs && nowMs - lookedMs <= MAX_LOOK_GAP_MS;
-    if (wasAwake) this.#slow.add(nowMs - waitedMs - startMs, waitedMs);
+  succeeded(waitedMs: number | null, sentMs: number, nowMs: number, scenario = 0): void {
+    const { series, startMs, awakeMs, lookedMs } = this.#watch;
+    if (waitedMs !== null) this.answered(nowMs - waitedMs, nowMs);
+    if (Number.isNaN(startMs)) return;
+    this.#own.failing.succeeded(sentMs, nowMs);
+    this.#target.failing.succeeded(sentMs, nowMs);
+    if (waitedMs === null || nowMs - waitedMs < awakeMs || nowMs - lookedMs > MAX_LOOK_GAP_MS) return;
+    (this.#slow[scenario] ??= new SlowAnswers(series, this.#name)).add(nowMs - waitedMs - startMs, waitedMs);
   }
 
   /**
@@ -124,7 +125,12 @@ export class WatchedEndpoint {
   failed(cause: string | number, error: string | null, sentMs: number, sinceMs: number | null, nowMs: number): void {
     const { startMs } = this.#watch;
     if (Number.isNaN(startMs) || NOT_ASKED.has(error)) return;
-    this.#failures.failed(this.#name, cause, sentMs - startMs, nowMs - startMs);
+    // A timeout, or a status that a gateway sends after its own, is known only long after the target has stopped answering.
+    const isLateStatus = error === null && sinceMs !== null && nowMs - sinceMs >= this.#overdueMs();
+    const atMs = cause === "timeout" || cause === 504 || isLateStatus ? sentMs : nowMs;
+    this.#failures.failed(this.#name, cause, atMs - startMs);
+    this.#own.failing.failed(atMs);
+    this.#target.failing.failed(atMs);
     if (sinceMs === null) return;
     if (error !== null && NO_RESPONSE.has(error)) this.#endedUnanswered(sinceMs, nowMs);
     // A quick refusal is an answer, but says nothing about how long the endpoint usually takes.

@@ -67,7 +67,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#context = owner.context;
     this.#answers = answersOf(owner.context);
     this.#delays = OwnDelays.of(owner.context.arena.series);
-    this.#wait = new Wait(TargetWatch.of(owner.context.arena.series).openCalls);
+    this.#wait = new Wait(TargetWatch.of(owner.context.arena.series).openCalls, owner.context.scenario);
   }
 
   get isIdle(): boolean {

@@ -88,7 +88,7 @@ export class MeasuredCall {
 
   #beginWait(): void {
     const { context, watched } = this.#series;
-    const wait = (this.#wait = new Wait(TargetWatch.of(context.arena.series).openCalls));
+    const wait = (this.#wait = new Wait(TargetWatch.of(context.arena.series).openCalls, context.scenario));
     wait.begin(watched, this.#startMs);
     wait.open(NO_SIGNS, false);
   }

@@ -11,6 +11,7 @@ type Signs = Pick<Call, "waitingSinceMs" | "hasHeaders" | "progress">;
 export class Wait implements OpenCall {
   bagIndex = -1;
   readonly #openCalls: Bag<OpenCall>;
+  readonly #scenario: number;
   #watched: WatchedEndpoint | null = null;
   #call: Signs | null = null;
   #isStream = false;
@@ -22,7 +23,9 @@ export class Wait implements OpenCall {
   #movedMs = 0;
   #longestMs = 0;
 
-  constructor(openCalls: Bag<OpenCall>) {
+  /** `scenario` is its index in the plan. */
+  constructor(openCalls: Bag<OpenCall>, scenario = 0) {
+    this.#scenario = scenario;
     this.#openCalls = openCalls;
   }
 
@@ -68,7 +71,8 @@ export class Wait implements OpenCall {
       return watched.failed(error ?? (status || "other"), error, this.#sentMs, sinceMs, endMs);
     // A transfer has waited only for as long as it stood still. A busy thread may have looked after its end.
     const stillMs = Math.min(this.#longestMs, endMs - this.#sentMs);
-    watched.succeeded(sinceMs === null ? null : Math.max(stillMs, endMs - sinceMs), endMs);
+    const waitedMs = sinceMs === null ? null : Math.max(stillMs, endMs - sinceMs);
+    watched.succeeded(waitedMs, this.#sentMs, endMs, this.#scenario);
   }
 
   #moved(progress: number, nowMs: number): void {

@@ -13,8 +13,6 @@ const named = (name: string): string => `${INTERNAL_PREFIX}per_second.${name}`;
 export const PER_SECOND = {
   /** Failed requests, by their cause. */
   failed: named("failed"),
-  /** The requests that succeeded in a thread shortly after one had failed there. */
-  succeeded: named("succeeded"),
   /** Answers that took far longer than usual, by their endpoint and by the time at which they were asked for. */
   slow: named("slow"),
   /** Dropped iterations, by their reason and by the time at which they were due. */

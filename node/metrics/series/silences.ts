@@ -8,17 +8,33 @@ import { INTERNAL_PREFIX } from "./series.ts";
 const named = (name: string): string => `${INTERNAL_PREFIX}silence.${name}`;
 
 /** These describe the silences that began in the second of the tag `second`. */
-export const SILENCE = {
+export const SILENCE = silenceSeries("");
+/** The same for the times in which every request of a thread failed, with or without an answer. */
+export const FAILING = silenceSeries("failing.");
+/** These count all requests of an endpoint, in the threads that have had such a time. */
+export const OUTCOMES = { succeeded: named("failing.succeeded"), failed: named("failing.failed") } as const;
+
+export interface SilenceSeries {
   /** This gauge spans the time in which requests waited or failed. */
-  span: named("span"),
+  readonly span: string;
   /** These gauges have the last answers before the silences, and the first ones after them. */
-  before: named("before"),
-  after: named("after"),
+  readonly before: string;
+  readonly after: string;
   /** This counts the threads that saw such a silence after they had had an answer. */
-  threads: named("threads"),
+  readonly threads: string;
   /** This counts the requests that waited or failed in them. Agents of 0.9 do not record it. */
-  requests: named("requests"),
-} as const;
+  readonly requests: string;
+}
+
+function silenceSeries(prefix: string): SilenceSeries {
+  return {
+    span: named(`${prefix}span`),
+    before: named(`${prefix}before`),
+    after: named(`${prefix}after`),
+    threads: named(`${prefix}threads`),
+    requests: named(`${prefix}requests`),
+  };
+}
 
 /** These say which threads would have noticed a silence, and how the endpoint usually answers. */
 export const ANSWERS = {
