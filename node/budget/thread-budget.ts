@@ -55,6 +55,11 @@ export class ThreadBudget {
     return this.#budget.spareBytes < 0;
   }
 
+  /** This thread's part of the memory that may be used before it is short. */
+  get spareBytes(): number {
+    return this.#budget.spareBytes / this.#budget.threads;
+  }
+
   admitsIteration(inFlight: number): boolean {
     if (inFlight < this.#safeIterations) return true;
     const { connections, maxConnections, threads } = this.#budget;

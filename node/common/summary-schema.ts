@@ -348,6 +348,8 @@ const PACKAGE_COUNTS = v.object({
   failedCalls: amount,
   /** The addresses to which packages have sent something that is neither an HTTP request nor inside `measure`. */
   uncounted: optional(v.array(v.string())),
+  /** The packages that VUs have shared although `loadswarm.shared` does not list them. The reason is `memory` or `second_load`. */
+  shared: optional(v.array(v.object({ name: v.string(), reason: v.string() }))),
 });
 
 /** The fields of a summary that the reports of k6 and Artillery are made from, and that leave a warm-up out. */

@@ -46,6 +46,12 @@ const FEATURES: readonly Feature[] = [
     level: 8,
     isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "curve" in executor && executor.lateLimitMs === 0),
   },
+  { name: "packages of which each VU has a copy", level: 9, isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan) },
+  {
+    name: "a threshold on the tag call",
+    level: 9,
+    isUsedBy: (plan) => usesPackages(plan) && plan.thresholds.some(({ tags }) => "call" in tags),
+  },
 ];
 
 export interface RequiredLevel {

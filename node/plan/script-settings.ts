@@ -33,7 +33,8 @@ export function bundleOf({ script }: Settings): string | null {
 export function withoutCode(document: string): { code?: BlobRef; sourcesHash?: string; rest: string } {
   const { script, files = {}, ...others } = JSON.parse(document);
   if (script === undefined) return { rest: document };
-  const { sourcesHash, ...options } = script.options ?? {};
+  // Release 0.9 compiles the same sources without `copiesPackages`.
+  const { sourcesHash, copiesPackages: _, ...options } = script.options ?? {};
   const { [script.bundle]: code, ...otherFiles } = files;
   return { code, sourcesHash, rest: JSON.stringify({ ...others, script: { ...script, options }, files: otherFiles }) };
 }

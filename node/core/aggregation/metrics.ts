@@ -1,7 +1,7 @@
 // Builds the sections of the summary that are computed from series: requests, metrics, checks and overflow.
 
 import { PHASES } from "../../metrics/results.ts";
-import { ENDPOINT } from "../../metrics/series/endpoints.ts";
+import { ENDPOINT, valueOf } from "../../metrics/series/endpoints.ts";
 import {
   CHECKS,
   type Counter,
@@ -10,6 +10,7 @@ import {
   PACKAGE_SOCKETS,
   type Rate,
   SCRAPES,
+  SHARED_PACKAGES,
   UNCOUNTED_WRITES,
 } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
@@ -96,9 +97,12 @@ export function packagesOf({ readings }: Merged): Pick<Summary, "packages"> {
   const calls = readings.requests.all.filter(isMeasuredCall);
   const connections = (readings.read(PACKAGE_SOCKETS) as Counter | null)?.sum ?? 0;
   const uncounted = [...readings.tableOf(UNCOUNTED_WRITES).by("origin").keys()].sort();
-  if (connections === 0 && !readings.steps.all.some(isMeasuredCall)) return {};
+  const shared = [...readings.tableOf(SHARED_PACKAGES).by("reason")].flatMap(([reason, all]) =>
+    [...new Set(all.map((series) => valueOf(series, "package")!))].sort().map((name) => ({ name, reason })),
+  );
+  if (connections === 0 && shared.length === 0 && !readings.steps.all.some(isMeasuredCall)) return {};
   const counts = { connections, calls: countOf(calls, "count"), failedCalls: countOf(calls, "failed") };
-  return { packages: { ...counts, ...(uncounted.length > 0 && { uncounted }) } };
+  return { packages: { ...counts, ...(uncounted.length > 0 && { uncounted }), ...(shared.length > 0 && { shared }) } };
 }
 
 /** Returns the duration histogram for an object that `requestsOf` returned, or undefined for a copy of that object. */

@@ -8,7 +8,7 @@ import type { MemberId, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
 /** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
-export const PROTOCOL_LEVEL = 8;
+export const PROTOCOL_LEVEL = 9;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;

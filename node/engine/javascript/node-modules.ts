@@ -6,11 +6,11 @@ import { isBuiltin } from "node:module";
 import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import { callbackify, promisify } from "node:util";
+import { callbackify } from "node:util";
 import type { LogLine } from "../resources.ts";
 import { FILE_WRITES, isFileWrite } from "./file-writes.ts";
 import { REFUSED_MODULES } from "./package-bundle.ts";
-import { currentOwner } from "./sockets.ts";
+import { PROMISED_TIMERS, TIMERS } from "./timers.ts";
 
 type Exports = Record<string, unknown>;
 
@@ -75,7 +75,7 @@ export class NodeModules {
       },
       module: () => ({ ...real("module"), createRequire: () => this.require }),
       timers: () => ({ ...real("timers"), ...TIMERS, promises: this.require("timers/promises") }),
-      "timers/promises": () => ({ ...real("timers/promises"), setTimeout: pause }),
+      "timers/promises": () => ({ ...real("timers/promises"), ...PROMISED_TIMERS }),
       worker_threads: () => ({
         ...real("worker_threads"),
         isMainThread: true,
@@ -102,11 +102,18 @@ function real(name: string): Exports {
 }
 
 function processOf(own: Exports, caller: () => string): object {
-  const ignored = "on once addListener prependListener off removeListener removeAllListeners".split(" ");
+  const ignored = `on once addListener prependListener prependOnceListener off removeListener removeAllListeners
+    setMaxListeners`.split(/\s+/);
+  function ignore(this: unknown): unknown {
+    return this;
+  }
   const values: Exports = {
     ...own,
     // Listeners are ignored, because a thread ends without emitting any process event.
-    ...Object.fromEntries(ignored.map((name) => [name, () => standIn])),
+    ...Object.fromEntries(ignored.map((name) => [name, ignore])),
+    listeners: () => [],
+    listenerCount: () => 0,
+    getMaxListeners: () => 0,
     argv: ["node"],
     execArgv: [],
     emitWarning() {},
@@ -115,8 +122,7 @@ function processOf(own: Exports, caller: () => string): object {
     },
   };
   // Libraries tell Node from a browser by the tag.
-  const standIn: object = { ...pick(process, PROCESS_NAMES), ...values, [Symbol.toStringTag]: "process" };
-  return standIn;
+  return { ...pick(process, PROCESS_NAMES), ...values, [Symbol.toStringTag]: "process" };
 }
 
 const PROCESS_NAMES = `arch config cpuUsage execPath features hrtime memoryUsage nextTick pid platform release title
@@ -179,42 +185,3 @@ function fsOf({ readFile, onRefusedWrite }: Surroundings, caller: () => string):
   }
   return fs;
 }
-
-/** The timers that were cleared, because one that waits for the gate has already fired as far as Node knows. */
-const cleared = new WeakSet<object>();
-
-/** A timer waits while the run may not send, fires once afterwards, and ends when its VU leaves. */
-function starter(native: (callback: () => void, delayMs?: number) => NodeJS.Timeout) {
-  return (callback: (...args: unknown[]) => void, delayMs?: number, ...args: unknown[]): NodeJS.Timeout => {
-    const connections = currentOwner().connections!;
-    let isWaiting = false;
-    const fire = (): void => {
-      isWaiting = false;
-      if (!cleared.has(timer)) callback.apply(timer, args);
-    };
-    const timer: NodeJS.Timeout = native(() => {
-      if (connections.isClosed) return clearTimeout(timer);
-      if (isWaiting) return;
-      isWaiting = true;
-      connections.unlessPaused(fire);
-    }, delayMs);
-    return timer;
-  };
-}
-
-function clear(timer?: NodeJS.Timeout | number | null): void {
-  if (typeof timer === "object" && timer !== null) cleared.add(timer);
-  clearTimeout(timer ?? undefined);
-}
-
-async function pause(...args: unknown[]): Promise<unknown> {
-  const value = await (real("timers/promises")["setTimeout"] as (...args: unknown[]) => Promise<unknown>)(...args);
-  return new Promise((resolve) => currentOwner().connections!.unlessPaused(() => resolve(value)));
-}
-
-export const TIMERS = {
-  setTimeout: Object.assign(starter(setTimeout), { [promisify.custom]: pause }),
-  setInterval: starter(setInterval),
-  clearTimeout: clear,
-  clearInterval: clear,
-};

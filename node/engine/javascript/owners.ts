@@ -14,6 +14,8 @@ export interface Owner {
   readonly connections: Connections | null;
   /** What packages see as `process.env`, if the VU has variables of its own. */
   readonly variables?: Record<string, string | undefined>;
+  /** Set if the VU has globals and copies of packages of its own. */
+  readonly packages?: { readonly globals: OwnGlobals } | null;
   /** Returns null while the init code runs. */
   sender(): RequestSender | null;
   /** Called when code throws and nothing catches the error. */
@@ -22,6 +24,13 @@ export interface Owner {
   onRefused(origin: string, refusal: Refusal): void;
   /** Called some time after init code has asked for a connection. If that code is still running, it must fail. */
   onInitBlocked?(error: Error): void;
+}
+
+/** The globals that a VU's script or packages have set. */
+export interface OwnGlobals {
+  has(name: PropertyKey): boolean;
+  get(name: PropertyKey): unknown;
+  set(name: PropertyKey, value: unknown): boolean;
 }
 
 /** Makes the requests of `fetch` and of a package's own client those of a VU. */
@@ -36,8 +45,11 @@ export interface RequestSender {
   /** Returns what records a request with the VU's present tags. */
   endpointOf(method: string, url: URL): { operation: Operation; onRecorded?: (exchange: Exchange) => void };
   callsOf(name: string): CallSeries;
-  /** Keeps the iteration from ending until the returned function is called. */
-  hold(): () => void;
+  /**
+   * Keeps the iteration from ending until the returned function is called. `onReturned` is called if that has not happened
+   * when the test's own code has ended.
+   */
+  hold(onReturned?: () => void): () => void;
 }
 
 export const owners = new AsyncLocalStorage<Owner>();
@@ -51,13 +63,19 @@ export interface Link {
   close(): void;
 }
 
+/** A VU keeps up to this many timers that were cleared. With fewer, it would look for them more often. */
+const MIN_SWEPT_TIMERS = 8;
+
 /** The sockets and timers that packages hold for one VU, or for all VUs of a thread. */
 export class Connections {
   isClosed = false;
+  onClose: (() => void) | null = null;
   /** Null while the init code runs, which has no network. */
   #gate: Gate | null = null;
   #afterInit: (() => void)[] = [];
   readonly #links = new Set<Link>();
+  #timers: Set<NodeJS.Timeout> | null = null;
+  #sweepAtTimers = MIN_SWEPT_TIMERS;
 
   get size(): number {
     return this.#links.size;
@@ -88,6 +106,20 @@ export class Connections {
     link.users.delete(this);
   }
 
+  /** A timer that is due in an hour would keep all that its VU had until then, so it is cleared when the VU leaves. */
+  addTimer(timer: NodeJS.Timeout): void {
+    if (this.isClosed) return clearTimeout(timer);
+    const timers = (this.#timers ??= new Set()).add(timer);
+    if (timers.size < this.#sweepAtTimers) return;
+    // There are several ways to clear a timer, so those that were cleared are found here.
+    for (const each of timers) if (Reflect.get(each, "_destroyed") === true) timers.delete(each);
+    this.#sweepAtTimers = MIN_SWEPT_TIMERS + 2 * timers.size;
+  }
+
+  deleteTimer(timer: NodeJS.Timeout): void {
+    this.#timers?.delete(timer);
+  }
+
   /** Calls `send` now or when the gate opens, and never once the VU has left. */
   whenAllowed(send: () => void): void {
     if (this.maySend) return send();
@@ -108,6 +140,10 @@ export class Connections {
   close(): void {
     this.isClosed = true;
     this.#afterInit = [];
+    this.onClose?.();
+    this.onClose = null;
+    for (const timer of this.#timers ?? []) clearTimeout(timer);
+    this.#timers = null;
     for (const link of this.#links) {
       this.delete(link);
       if (link.users.size === 0) link.close();

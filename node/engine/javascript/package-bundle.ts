@@ -1,6 +1,6 @@
 // The contract between the bundler of packages (loader/packages) and the threads that run them.
 
-/** The packages of a test that need Node. They are not compiled like a script, and each thread loads them once. */
+/** The packages of a test that need Node. They are not compiled like a script. */
 export interface PackageBundle {
   /** A CommonJS module. It exports a function for each package, by its key, which loads it. */
   readonly code: string;
@@ -8,11 +8,24 @@ export interface PackageBundle {
   readonly names: Readonly<Record<string, string>>;
   /** Set if the test or one of the packages can send HTTP. Agents of 0.8 would not count those requests. */
   readonly sendsHttp?: true;
+  /**
+   * The keys of the packages of which each VU has a copy. A thread loads the others once, and `code` may require those by
+   * their keys. An Artillery processor lacks this list, and so does a script that release 0.9 has compiled.
+   */
+  readonly copied?: readonly string[];
+  /** The globals that the script assigns. Copies look these up at each use, also if they are standard objects. */
+  readonly assignedGlobals?: readonly string[];
 }
 
 /** Returns what a plan says about its packages, in the options of its script (plan/script-settings.ts). */
-export function optionsOfPackages(bundle: PackageBundle | undefined): { usesPackages?: true; packagesSendHttp?: true } {
-  return bundle === undefined ? {} : { usesPackages: true, ...(bundle.sendsHttp && { packagesSendHttp: true }) };
+export function optionsOfPackages(bundle: PackageBundle | undefined): Record<string, true> {
+  if (bundle === undefined) return {};
+  const { sendsHttp, copied = [] } = bundle;
+  return {
+    usesPackages: true,
+    ...(sendsHttp && { packagesSendHttp: true }),
+    ...(copied.length > 0 && { copiesPackages: true }),
+  };
 }
 
 /** The module with `blockOn`, `handler` and `measure`. */
@@ -41,6 +54,16 @@ export function addonText(who: string): string {
 /** Returns true for the key of a package, such as `npm:node_modules/pg/lib/index.js`, or of one of Node's modules. */
 export function isPackageKey(specifier: string): boolean {
   return specifier.startsWith("npm:");
+}
+
+/** Returns true for the key of one of Node's modules. */
+export function isModuleKey(key: string): boolean {
+  return key.startsWith("npm:node:");
+}
+
+/** Returns the name of the package in an import such as `firebase/auth`. */
+export function packageNamed(specifier: string): string {
+  return specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
 }
 
 /** Returns the first line for an error that a package has made. A missing global would not say who has asked for it. */

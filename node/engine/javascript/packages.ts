@@ -1,8 +1,8 @@
-// Loads the packages of a k6 script or an Artillery processor in a thread, and passes what they throw to their VU.
+// Loads the packages of a k6 script or an Artillery processor in a thread, and passes what they throw to their VU. It holds
+// those that the thread's VUs share, and makes each VU's copies of the others.
 
-import { compileFunction } from "node:vm";
 import { orElse } from "../../common/or-else.ts";
-import { MAX_ORIGINS, PACKAGE_SOCKETS, UNCOUNTED_WRITES } from "../../metrics/series/series.ts";
+import { MAX_ORIGINS, PACKAGE_SOCKETS, SHARED_PACKAGES, UNCOUNTED_WRITES } from "../../metrics/series/series.ts";
 import type { Refusal } from "../../net/guard.ts";
 import { destinationRulesOf } from "../../net/network.ts";
 import { preloadTls } from "../../net/socket.ts";
@@ -13,15 +13,27 @@ import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { TargetList } from "../session/targets.ts";
 import { fetchFor } from "./fetch.ts";
 import { hasRequests, observeHttpClients, recordUnreached } from "./http-clients.ts";
-import { NodeModules, type Surroundings, TIMERS } from "./node-modules.ts";
+import { NodeModules, type Surroundings } from "./node-modules.ts";
 import { Connections, INTERRUPTED, type Owner, owners, type RequestSender } from "./owners.ts";
-import { addonText, type PackageBundle, packageOf, REFUSE_ADDON } from "./package-bundle.ts";
+import {
+  addonText,
+  isModuleKey,
+  isPackageKey,
+  type PackageBundle,
+  packageNamed,
+  packageOf,
+  REFUSE_ADDON,
+} from "./package-bundle.ts";
+import { type Loaders, PackageCode } from "./package-code.ts";
+import { Sharing } from "./sharing.ts";
 import { hookSockets } from "./socket-hooks.ts";
 import { currentOwner, type PackageSocket, type SocketSite, useSite } from "./sockets.ts";
 import { bundleStackOf } from "./stacks.ts";
+import { TIMERS } from "./timers.ts";
 import { SharedVariables } from "./variables.ts";
+import { routeRealGlobals } from "./vu-globals.ts";
+import { type CopySource, VuPackages } from "./vu-packages.ts";
 
-const FILENAME = "loadswarm-packages";
 const STACK_FRAME = /loadswarm-packages:(\d+):\d+\)?$/gm;
 /** Enough frames to get from a socket, through Node's modules, to the package that has opened it. */
 const CALLER_FRAMES = 60;
@@ -37,21 +49,29 @@ export interface PackageScope {
   recordRefusal(origin: string, refusal: Refusal): unknown;
 }
 
+/** The owner of a copy that is only measured does nothing. */
+const IDLE = { sender: () => null, onUncaught() {}, onRefused() {} };
+
 /** The packages of the latest run. A sandbox has one run, so only tests make several. */
 let latest: Packages | undefined;
+/** What the thread's `fetch` is for a VU that has not replaced it. */
+const thread = { fetch: (input: unknown, init?: RequestInit) => fetchFor(currentOwner(), input, init) };
 
 /** It is also the owner of what belongs to no VU, such as a connection that a package opens while it is loaded. */
-export class Packages implements Owner, SocketSite {
+export class Packages implements Owner, SocketSite, CopySource {
   readonly connections = new Connections();
   readonly timerFunctions = TIMERS;
+  readonly modules: NodeModules;
+  readonly sharing: Sharing;
   network: SocketSite["network"];
   /** Set this to learn that code outside any VU waits for a connection while it is loaded. */
   onInitBlocked?: (error: Error) => void;
   readonly #bundle: PackageBundle;
   readonly #surroundings: Surroundings;
   readonly #variables: SharedVariables;
-  readonly #modules: NodeModules;
-  readonly #loaders: Readonly<Record<string, () => unknown>>;
+  readonly #code: PackageCode;
+  #loaders: Loaders | undefined;
+  #isMeasuring = false;
   /** Maps each origin to the handle of its counter of writes outside `measure`. */
   readonly #uncounted = new Map<string, number>();
   readonly #senders = new Map<PackageScope, RequestSender>();
@@ -63,50 +83,64 @@ export class Packages implements Owner, SocketSite {
     this.#bundle = bundle;
     this.#surroundings = surroundings;
     this.#variables = new SharedVariables(surroundings.env);
-    this.#modules = new NodeModules({ ...surroundings, env: this.#variables.env }, () => this.caller());
+    const log: Surroundings["log"] = (line) => (this.#isMeasuring ? undefined : surroundings.log(line));
+    this.modules = new NodeModules({ ...surroundings, log, env: this.#variables.env }, () => this.caller());
+    this.#code = new PackageCode(bundle);
+    this.sharing = new Sharing(bundle.copied ?? []);
     useSite(this);
     if (latest === undefined) patchThread();
     // oxlint-disable-next-line typescript/no-this-alias
     latest = this;
-    const module = { exports: {} };
-    const given = {
-      ...this.#modules.globals,
-      module,
-      require: (name: string) =>
-        name.endsWith(".node") ? this.#refuseAddon(this.caller()) : this.#modules.require(name),
-      __dirname: "/",
-      __filename: "/packages.js",
-      [REFUSE_ADDON]: (name: string) => this.#refuseAddon(`the package ${name}`),
-    };
-    // The inner function lets the bundle declare a variable that has the name of a parameter.
-    const body = `(() => {${bundle.code}\n})();`;
-    compileFunction(body, Object.keys(given), { filename: FILENAME })(...Object.values(given));
-    this.#loaders = module.exports;
   }
 
   get owner(): Owner {
     return this;
   }
 
-  /** Returns the `process` that packages have. */
-  get process(): object {
-    return this.#modules.globals["process"] as object;
+  /** Gives a new VU its copies, until its connections close. Returns null for a script of release 0.9, which has none. */
+  copiesFor(ofScript: Record<string, unknown>, connections: Connections): VuPackages | null {
+    if (this.#bundle.copied === undefined) return null;
+    const { keys, release } = this.sharing.admit();
+    connections.onClose = release;
+    return new VuPackages(this, ofScript, keys);
   }
 
-  /** Returns the exports of a package, and loads it if this is the first use. */
+  fetch(owner: Owner, input: unknown, init?: RequestInit): Promise<Response> {
+    return owners.run(owner, thread.fetch, input, init);
+  }
+
+  /** Returns the exports of a shared package, and loads it if this is the first use. */
   load(key: string): unknown {
+    const require = (name: string): unknown =>
+      isPackageKey(name) ? this.#loaders![name]!() : this.modules.require(name);
+    const loaders = (this.#loaders ??= this.#code.shared({ ...this.modules.globals, ...this.#givenWith(require) }));
+    return this.loading(() => this.#variables.loading(key, () => owners.run(this, loaders[key]!)));
+  }
+
+  copy(require: (name: string) => unknown, globals: Record<string, unknown>): Loaders {
+    return this.#code.copy(this.#givenWith(require), globals);
+  }
+
+  loading(load: () => unknown): unknown {
     this.#refusedAddon = null;
     try {
-      return this.#variables.loading(key, () => owners.run(this, this.#loaders[key]!));
+      return load();
     } catch (error) {
       // A package may catch our error, try other builds of its addon, and then throw an error that says less.
       throw this.#refusedAddon ?? error;
     }
   }
 
-  /** Loads all packages, so that no iteration waits for one. The code that imports a package gets its error. */
-  preload(): void {
-    for (const key of Object.keys(this.#loaders)) orElse(() => this.load(key), null);
+  /**
+   * Loads all packages, so that no iteration waits for their code to be compiled. The code that imports a package gets its
+   * error. With `liveBytes`, which returns the thread's memory without garbage, the copies are measured too.
+   */
+  preload(liveBytes?: () => number): void {
+    const { names, copied = [] } = this.#bundle;
+    for (const key of Object.keys(names))
+      if (!copied.includes(key))
+        orElse(() => (isModuleKey(key) ? this.modules.require(names[key]!) : this.load(key)), null);
+    if (liveBytes !== undefined && copied.length > 0) this.#measure(copied, liveBytes);
     if (this.#bundle.sendsHttp !== true) return;
     // Node loads the classes of fetch at their first use.
     void new Response("");
@@ -115,6 +149,7 @@ export class Packages implements Owner, SocketSite {
 
   /** Called when a VU of the scope begins. From then on, the sockets that belong to no VU may connect. */
   activate(scope: PackageScope, senderOf: () => RequestSender): void {
+    if (this.sharing.unrecorded.length > 0) this.#recordShared(scope.context.arena.series);
     if (scope === this.#scope) return;
     if (scope.context.arena.series !== this.#scope?.context.arena.series) this.#uncounted.clear();
     this.#scope = scope;
@@ -170,7 +205,7 @@ export class Packages implements Owner, SocketSite {
     Error.stackTraceLimit = CALLER_FRAMES;
     const running = this.packagesIn(new Error());
     Error.stackTraceLimit = stackTraceLimit;
-    const imported = Object.values(this.#bundle.names).map((name) => packageOf(`node_modules/${name}`)!);
+    const imported = Object.values(this.#bundle.names).map((name) => packageNamed(name));
     const name = running.findLast((each) => imported.includes(each)) ?? running.at(-1);
     if (name !== undefined) return `the package ${name}`;
     return imported.length === 0 ? "the test" : [...new Set(imported)].join(" or ");
@@ -185,6 +220,45 @@ export class Packages implements Owner, SocketSite {
     ).filter((name) => name !== null);
   }
 
+  /** Returns the variables that the bundle has beside the globals. */
+  #givenWith(require: (name: string) => unknown): Record<string, unknown> {
+    return {
+      require: (name: string) => (name.endsWith(".node") ? this.#refuseAddon(this.caller()) : require(name)),
+      __dirname: "/",
+      __filename: "/packages.js",
+      [REFUSE_ADDON]: (name: string) => this.#refuseAddon(`the package ${name}`),
+    };
+  }
+
+  /** Loads each copied package twice for no VU. The first copy has the code compiled, and the second shows its size. */
+  #measure(keys: readonly string[], liveBytes: () => number): void {
+    const [first, second] = [0, 1].map(() => {
+      const packages = new VuPackages(this, {}, keys);
+      const owner = { ...IDLE, connections: new Connections(), variables: { ...this.#variables.env }, packages };
+      const loads = (key: string): boolean =>
+        orElse(() => owners.run(owner, () => [packages.load(key)]), null) !== null;
+      return { owner, loads };
+    });
+    this.#isMeasuring = true;
+    const loadable = keys.filter(first!.loads);
+    let beforeBytes = liveBytes();
+    for (const key of keys) {
+      if (!second!.loads(key) && loadable.includes(key)) this.sharing.share(key, "second_load");
+      const afterBytes = liveBytes();
+      this.sharing.setSize(key, afterBytes - beforeBytes);
+      beforeBytes = afterBytes;
+    }
+    this.#isMeasuring = false;
+    for (const { owner } of [first!, second!]) owner.connections.close();
+  }
+
+  #recordShared(series: Recorder): void {
+    for (const { key, reason } of this.sharing.unrecorded.splice(0)) {
+      const tags = reservedTags({ package: packageNamed(this.#bundle.names[key]!), reason });
+      series.add(series.intern(seriesKey(SHARED_PACKAGES, tags), "counter"), 1);
+    }
+  }
+
   #refuseAddon(who: string): never {
     throw (this.#refusedAddon = new Error(addonText(who)));
   }
@@ -193,7 +267,7 @@ export class Packages implements Owner, SocketSite {
 function patchThread(): void {
   hookSockets(() => latest!.caller());
   observeHttpClients();
-  globalThis.fetch = (input, init) => fetchFor(currentOwner(), input, init);
+  routeRealGlobals(thread);
   process.on("uncaughtException", onUncaughtException);
 }
 

@@ -10,6 +10,7 @@ type Locator = (stack: string) => readonly string[];
 let locate: Locator | null = null;
 const known = new Map<string, readonly string[]>();
 const bundleStacks = new WeakMap<object, string>();
+const awaiters = new WeakMap<object, Error>();
 
 /** A thread has one test, so the latest locator applies. */
 export function locateFramesWith(locator: Locator): void {
@@ -25,6 +26,21 @@ export function shownStackOf(error: object, stack: string): string {
   if (known.size > MAX_KNOWN) known.clear();
   const frames = known.getOrInsertComputed(stack.slice(start), locate);
   return frames.length === 0 ? stack : [stack.slice(0, start), ...frames].join(FRAME);
+}
+
+/**
+ * Handles the rejection of a promise that the test awaits. An error that a package has made in a callback has no frame of
+ * the test. But the stack of one that is made here has the async functions that are waiting.
+ */
+export function rethrowAwaited(error: unknown): never {
+  if (typeof error === "object" && error !== null && !awaiters.has(error)) awaiters.set(error, new Error());
+  throw error;
+}
+
+/** Returns the stack of the place at which the test has first awaited what was thrown, or "". */
+export function awaitingStackOf(error: unknown): string {
+  const awaiter = awaiters.get(error as object);
+  return awaiter === undefined ? "" : bundleStackOf(awaiter);
 }
 
 /** Returns the stack as V8 has made it, with positions in the bundle and with the frames of packages. */

@@ -1,7 +1,7 @@
 // Makes a package's `process.env` the variables of the VU for which it runs.
 //
-// Each VU has its own copy of the variables, but a package is loaded only once for all VUs of a thread. So what it sets
-// while it is loaded, as `dotenv/config` does, is noted, and is set again in each VU that imports it.
+// Each VU has its own copy of the variables, but a shared package is loaded only once for all VUs of a thread. So what it
+// sets while it is loaded, as `dotenv/config` does, is noted, and is set again in each VU that imports it.
 
 import { owners } from "./owners.ts";
 

@@ -15,6 +15,11 @@ import { reservedTags, seriesKey } from "./keys.ts";
 /** The innermost call on whose behalf code is running. It may have ended. */
 export const currentCall = new AsyncLocalStorage<MeasuredCall>();
 
+/** Returns the name of the innermost call that the running code belongs to, unless that has ended. */
+export function nameOfCall(): string | undefined {
+  return currentCall.getStore()?.openName;
+}
+
 /** All measured calls that have the same tags. */
 export class CallSeries {
   readonly context: SessionContext;
@@ -80,6 +85,10 @@ export class MeasuredCall {
   #resume(): void {
     this.#startMs = monotonicMs();
     if (this.#open.has(this) && !this.#hasRequests) this.#ticket = this.#series.watched.hold(this.#startMs);
+  }
+
+  get openName(): string | undefined {
+    return this.#open.has(this) ? this.#series.name : undefined;
   }
 
   run<T>(fn: () => T): T {

@@ -5,8 +5,11 @@ import { isBuiltin } from "node:module";
 import { extname, isAbsolute, relative, resolve, sep } from "node:path";
 import type { BuildOptions, Plugin } from "esbuild";
 import { CodeSize } from "../../common/code-limits.ts";
+import { LoadswarmError } from "../../common/errors.ts";
 import {
+  isModuleKey,
   type PackageBundle,
+  packageNamed,
   packageOf,
   REFUSE_ADDON,
   REFUSED_MODULES,
@@ -16,6 +19,10 @@ import { AS_NODE, opensSockets, sendsHttp, skippingMissing, type Survey, survey 
 
 /** Packages load their native addons through these. */
 const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp)$/;
+
+/** The bundler's helper sets the name of every function, which makes each of them larger and slower to create. */
+const NAMING = /^var __name = \(target, value\) => /m;
+const NAMING_IF_CHANGED = "$&target.name === value ? target : ";
 
 /** How a tool bundles the packages that do not need Node. */
 export interface Rules {
@@ -30,6 +37,8 @@ export interface Rules {
   works(bundled: Survey, forNode: Survey): boolean;
   /** Returns true for a folder of loadswarm itself, whose files import its dependencies. */
   isOwnFolder?(folder: string): boolean;
+  /** If this is set, each VU has a copy of every package but these and those of loadswarm's own code. */
+  readonly shared?: readonly string[];
   /** Returns why the test may not read a file, or null. */
   refusalOf?(path: string): string | null;
 }
@@ -55,6 +64,14 @@ export function refusalOfModule(specifier: string): { text: string; hint: string
   };
 }
 
+function unshareable(name: string): LoadswarmError {
+  return new LoadswarmError(
+    "PLAN_INVALID",
+    `the package ${name} cannot be shared, because it imports modules of which each VU has its own, such as k6/http`,
+    'Remove it from "shared" in package.json.',
+  );
+}
+
 export class NodeSide {
   readonly #folder: string;
   readonly #rules: Rules;
@@ -65,6 +82,7 @@ export class NodeSide {
   readonly #staying = new Set<string>();
   /** The files of the packages that loadswarm's own code imports, and those of the packages that the test imports. */
   readonly #files = { shipped: new Set<string>(), installed: new Set<string>() };
+  readonly #sharedKeys = new Set<string>();
   #sendsHttp = false;
 
   /** Keys are relative to `folder`, so that they are the same on every machine. */
@@ -97,8 +115,12 @@ export class NodeSide {
 
   /** Returns the key of a package that needs Node. Returns null if it stays with the script, or is not installed. */
   async addPackage(specifier: string, importer: string, resolveDir: string): Promise<string | null> {
-    if (this.stays(importer)) return null;
+    if (this.stays(importer) && !this.#isShared(specifier)) return null;
     return this.#keys.getOrInsertComputed(`${resolveDir}\0${specifier}`, () => this.#decide(specifier, resolveDir));
+  }
+
+  #isShared(specifier: string): boolean {
+    return this.#rules.shared?.includes(packageNamed(specifier)) === true && !isBuiltin(specifier);
   }
 
   async #decide(specifier: string, resolveDir: string): Promise<string | null> {
@@ -107,6 +129,8 @@ export class NodeSide {
       survey(builder, specifier, resolveDir, given, [...skipped, ...others]);
     if (skipped.includes(specifier.split("/")[0]!)) return null;
     const forNode = await surveyWith(AS_NODE);
+    const isShared = this.#isShared(specifier);
+    if (forNode?.isOfScript === true && isShared) throw unshareable(packageNamed(specifier));
     if (forNode === null || forNode.isOfScript) return null;
     // The built-in extensions give their packages Node's own buffers and streams.
     const isShipped = this.#rules.isOwnFolder?.(resolveDir) === true;
@@ -119,12 +143,14 @@ export class NodeSide {
       bundled.needsBrowser &&
       (fetchClients === undefined || opensSockets((await surveyWith(AS_NODE, fetchClients)) ?? forNode));
     const hasAddon = bundled.files.some((file) => extname(file) === ".node");
-    if (!isShipped && !opensSockets(bundled) && !lacksBrowser && !hasAddon && works(bundled, forNode)) {
+    if (!isShipped && !isShared && !opensSockets(bundled) && !lacksBrowser && !hasAddon && works(bundled, forNode)) {
       for (const file of [...forNode.files, ...bundled.files]) this.#staying.add(file);
       return null;
     }
-    const key = `npm:${relative(this.#folder, forNode.entry).replaceAll(sep, "/")}`;
+    // The test may import the very file that an extension uses, and must then get a copy all the same.
+    const key = `npm:${isShipped ? "built-in:" : ""}${relative(this.#folder, forNode.entry).replaceAll(sep, "/")}`;
     this.#entries.set(key, { name: specifier, path: forNode.entry });
+    if (isShipped || isShared) this.#sharedKeys.add(key);
     this.#sendsHttp ||= sendsHttp(forNode);
     return key;
   }
@@ -132,6 +158,9 @@ export class NodeSide {
   /** Rejects with esbuild's failure. */
   async bundle(): Promise<BundledPackages> {
     const entries = [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1));
+    const copied = entries.map(([key]) => key).filter((key) => !isModuleKey(key) && !this.#sharedKeys.has(key));
+    const { shared } = this.#rules;
+    const linking = copied.length > 0 && shared?.length ? [this.#sharedPlugin()] : [];
     const loaders = entries.map(([key, { path }]) => `${JSON.stringify(key)}: () => require(${JSON.stringify(path)})`);
     const attempt = (plugins: Plugin[]) =>
       this.#rules.builder.build({
@@ -151,15 +180,40 @@ export class NodeSide {
         logLevel: "silent",
         legalComments: "none",
         tsconfigRaw: {},
-        plugins: [this.#filesPlugin(), ...plugins],
+        plugins: [this.#filesPlugin(), ...linking, ...plugins],
       });
     const { outputFiles, metafile } = await skippingMissing(attempt);
-    const inputs = Object.keys(metafile.inputs).filter((input) => !/^(?:<|addon:)/.test(input));
+    // A shared package that only other packages import was found during the build, and needs a loader too.
+    if (this.#entries.size > entries.length) return this.bundle();
+    const inputs = Object.keys(metafile.inputs).filter((input) => !/^(?:<|addon:|shared:)/.test(input));
     const names = Object.fromEntries(entries.map(([key, { name }]) => [key, name]));
     return {
-      bundle: { code: outputFiles[0]!.text, names, ...(this.#sendsHttp && { sendsHttp: true }) },
+      bundle: {
+        code: outputFiles[0]!.text.replace(NAMING, NAMING_IF_CHANGED),
+        names,
+        ...(this.#sendsHttp && { sendsHttp: true }),
+        ...(shared !== undefined && { copied }),
+      },
       files: inputs.map((input) => resolve(this.#folder, input)),
     };
+  }
+
+  /** Makes packages import a shared one by its key, so that all copies get the thread's instance. */
+  #sharedPlugin(): Plugin {
+    const setup: Plugin["setup"] = (plugin) => {
+      plugin.onResolve({ filter: /^npm:/ }, ({ path }) => ({ path, external: true }));
+      plugin.onResolve({ filter: /^[\w@]/ }, async ({ path, kind, resolveDir, importer }) => {
+        const key = this.#isShared(path) ? await this.addPackage(path, importer, resolveDir) : null;
+        if (key === null) return undefined;
+        return kind === "require-call" ? { path: key, external: true } : { path: key, namespace: "shared" };
+      });
+      plugin.onLoad({ filter: /^/, namespace: "shared" }, ({ path }) => {
+        const key = JSON.stringify(path);
+        const main = 'all?.__esModule && "default" in all ? all.default : all';
+        return { contents: `export * from ${key}; const all = require(${key}); export default ${main};` };
+      });
+    };
+    return { name: "shared packages", setup };
   }
 
   #filesPlugin(): Plugin {

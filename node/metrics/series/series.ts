@@ -166,6 +166,8 @@ export const REFUSED_HOSTS = "loadswarm.refused_hosts";
 export const PACKAGE_SOCKETS = "loadswarm.package_sockets";
 /** This counter has the tag `origin`. It counts what packages have sent that is neither HTTP nor inside `measure`. */
 export const UNCOUNTED_WRITES = "loadswarm.uncounted_writes";
+/** This counter has the tags `package` and `reason`. It counts the threads that share a package without being told to. */
+export const SHARED_PACKAGES = "loadswarm.shared_packages";
 
 /** A counter whose tag `origin` shows where a script has sent load. A summary lists up to `MAX_ORIGINS` origins. */
 export const ORIGINS = "loadswarm.origins";

@@ -327,6 +327,12 @@ const DOUBTS: readonly Rule[] = [
     warnings.uncountedFailures,
     "there were failures outside http_req_failed",
   ),
+  warns(
+    "packages shared",
+    "VUs had to [share a package](packages.md#share-a-package).",
+    warnings.sharedPackages,
+    "VUs had to share packages",
+  ),
   warns("error events", "Streams sent events of the type `error`.", warnings.errorEvents, "streams sent error events"),
   warns(
     "sent again",

@@ -121,6 +121,22 @@ export function unmeasuredTokens(summary: Summary): string[] {
   ];
 }
 
+export function sharedPackages({ packages }: Summary): string[] {
+  return Array.from(
+    Map.groupBy(packages?.shared ?? [], ({ reason }) => reason),
+    ([reason, all]) => {
+      const [why, advice] =
+        reason === "memory"
+          ? ["a copy for each VU would not fit the agents' memory", "use more agents or more memory, or"]
+          : ["a second copy cannot be loaded in one thread", "keep each login in a client of its own, and"];
+      return (
+        `VUs shared ${all.map(({ name }) => name).join(", ")}, because ${why}, so one VU may have used another's login; ` +
+        `${advice} accept this with "loadswarm": {"shared": [...]} in package.json`
+      );
+    },
+  );
+}
+
 export function errorEvents(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "error_event");
   if (count === 0) return [];

@@ -8,7 +8,7 @@ import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
-import { CallSeries } from "../../../engine/session/measured-call.ts";
+import { CallSeries, nameOfCall } from "../../../engine/session/measured-call.ts";
 import { Operation } from "../../../engine/session/operation.ts";
 import { AnyTarget } from "../../../engine/session/targets.ts";
 import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
@@ -182,10 +182,15 @@ export class Scope {
   /** Returns the step for a request of `fetch` or of a package. Artillery's own metrics do not count those. */
   endpointOf(method: string, url: URL): { operation: Operation } {
     const own = `${method} ${endpointOf(url.origin + url.pathname)}`;
-    const name = this.#madeUp.has(own) || this.#madeUp.size < MAX_NAMES ? own : "fetch";
-    return {
-      operation: this.#madeUp.getOrInsertComputed(name, () => new CodeStep(...this.baseOf(name, "http", {}, false))),
+    const call = nameOfCall();
+    const key = call === undefined ? own : `${own} ${call}`;
+    const isKept = this.#madeUp.has(key) || this.#madeUp.size < MAX_NAMES;
+    const stepOf = (): CodeStep => {
+      const [base, tags] = this.baseOf(isKept ? own : "fetch", "http", {}, false);
+      const ofCall = isKept && call !== undefined ? [{ name: "call", value: call, isReserved: false }] : [];
+      return new CodeStep(base, [...tags, ...ofCall]);
     };
+    return { operation: this.#madeUp.getOrInsertComputed(isKept ? key : "fetch", stepOf) };
   }
 
   /** Returns the series of the calls that the processor measures under this name. */

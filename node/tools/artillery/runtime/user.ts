@@ -68,6 +68,8 @@ export class User implements Iteration, Owner, RequestSender {
   error: string | null = null;
   readonly #flow: Task;
   readonly #onEnd: OnEnded;
+  /** This is null once the flow has ended. */
+  #afterFlow: Set<() => void> | null = new Set();
   readonly #requests = new Set<Promise<unknown>>();
   /** The timers of the user's pauses and callback timeouts. */
   readonly #waits = new Set<NodeJS.Timeout>();
@@ -119,10 +121,16 @@ export class User implements Iteration, Owner, RequestSender {
     return this.scope.callsOf(name);
   }
 
-  hold(): () => void {
+  hold(onReturned?: () => void): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#requests.add(promise);
-    return () => void (this.#requests.delete(promise) && resolve());
+    if (onReturned !== undefined && this.#afterFlow === null) onReturned();
+    else if (onReturned !== undefined) this.#afterFlow!.add(onReturned);
+    return () => {
+      this.#afterFlow?.delete(onReturned!);
+      this.#requests.delete(promise);
+      resolve();
+    };
   }
 
   begin(intendedMs: number | null, startMs: number): void {
@@ -284,6 +292,8 @@ export class User implements Iteration, Owner, RequestSender {
     try {
       if (!processor.isReady) await processor.ready;
       await this.#flow(this);
+      for (const onReturned of this.#afterFlow!) onReturned();
+      this.#afterFlow = null;
       // Wait for requests that the processor started but did not await.
       while (this.#requests.size > 0) await Promise.all(this.#requests);
       this.#finish(null);

@@ -8,6 +8,7 @@ import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.
 import { collectGarbage } from "../../../engine/threads/garbage.ts";
 import { MIN_CHECKED_BYTES, peakVus } from "../../../engine/threads/vu-limit.ts";
 import { VUS_MOVED } from "../../../metrics/series/series.ts";
+import { CIRCLE } from "../../../plan/schedule/stripe.ts";
 import type { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
@@ -31,6 +32,11 @@ function usedBytes(): number {
   return used_heap_size + external_memory;
 }
 
+function liveBytes(): number {
+  collectGarbage();
+  return usedBytes();
+}
+
 /** The requests of packages may outlast an iteration, also one of a scenario that has since passed its VU on. */
 function closePackages({ scope, session, vu }: Seat): void {
   if (scope.script.packages !== null) session.abortCalls();
@@ -43,6 +49,7 @@ export class ScriptRunner implements Runner {
   readonly #scope: Scope;
   readonly #pool: VuPool;
   readonly #seats = new Map<number, Seat>();
+  #peakVus: number | undefined;
 
   /**
    * Runs the scenario `context.scenario` of a plan with a script. `context.resources` must have the plan's files. With
@@ -96,18 +103,16 @@ export class ScriptRunner implements Runner {
     // A collection in between makes the difference negative, and the estimate useless.
     const firstBytes = usedBytes() - startBytes;
     if (firstBytes >= 0 && firstBytes * vus <= MIN_CHECKED_BYTES) return firstBytes;
-    collectGarbage();
-    const [beforeBytes, untilMs] = [usedBytes(), performance.now() + MEASURE_MS];
+    const [beforeBytes, untilMs] = [liveBytes(), performance.now() + MEASURE_MS];
     do kept.push(this.#mutedVu());
     while (kept.length <= MAX_MEASURED_VUS && performance.now() < untilMs && usedBytes() < beforeBytes + MEASURE_BYTES);
-    collectGarbage();
-    return Math.max(0, usedBytes() - beforeBytes) / (kept.length - 1);
+    return Math.max(0, liveBytes() - beforeBytes) / (kept.length - 1);
   }
 
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
    * Logs and errors are ignored: the logs were shown when the script was loaded, and the real VUs report exceptions.
-   * With packages, only those are loaded. A package may keep the first client that is made, and VU 0 never connects.
+   * With packages, only those are loaded. A shared package may keep the first client that is made, and VU 0 never connects.
    */
   #prepare(): void {
     const { script } = this.#scope;
@@ -115,7 +120,7 @@ export class ScriptRunner implements Runner {
     script.isPrepared = true;
     preloadFor([script.source.bundle.code, JSON.stringify([script.source.env, script.source.options])], PRELOADS);
     if (script.packages === null) this.#mutedVu();
-    else script.packages.preload();
+    else script.packages.preload(liveBytes);
   }
 
   #mutedVu(): Vu {
@@ -126,6 +131,11 @@ export class ScriptRunner implements Runner {
   }
 
   #seat(vu: number): Seat {
+    const { script, plan, context } = this.#scope;
+    if (script.packages !== null) {
+      const share = (context.timing?.stripe?.().width ?? 0) / CIRCLE;
+      script.packages.sharing.expectedVus = Math.ceil(share * (this.#peakVus ??= peakVus(plan, true)));
+    }
     const seat = this.#pool.seat(this.#scope, vu);
     this.#seats.set(vu, seat);
     return seat;

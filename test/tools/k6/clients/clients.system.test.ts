@@ -19,7 +19,8 @@ const OTHER = process.env["LOADSWARM"];
 
 async function inNode(folder) {
   using target = await startTarget();
-  const run = (user) => promisify(execFile)(process.execPath, [join(folder, "node.js"), user, JSON.stringify(target.origins)]);
+  const run = (user) =>
+    promisify(execFile)(process.execPath, [join(folder, "node.js"), user, JSON.stringify(target.origins)]);
   const outputs = await Promise.all(Array.from({ length: USERS }, (_, i) => run(`user${i + 1}`)));
   return { log: target.log, text: outputs.map(({ stdout }) => stdout).join("") };
 }

@@ -44,20 +44,22 @@ const WITHOUT_FIELDS = Object.fromEntries(
   ]),
 );
 
-type Bundled = BundledModule & { files: string[]; manifests: string[]; packages: PackageBundle | undefined };
+type Bundled = BundledModule & {
+  files: string[];
+  manifests: string[];
+  packages: PackageBundle | undefined;
+  hasFetchOnlyPackage: boolean;
+};
 
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
   const repairs: Repairs = new Map();
   let hidesPatterns = false;
-  let mayAwait = true;
   /** The error to report is that of the script as it was written. */
   let written: unknown;
   for (;;) {
-    const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs, mayAwait);
+    const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs);
     try {
-      const bundled = await bundleWith(sources.builder, imports, entry, lowersFields);
-      if (!imports.hasMovedInVain) return bundled;
-      mayAwait = false;
+      return await bundleWith(sources.builder, imports, entry, lowersFields);
     } catch (failure) {
       if (repairs.size === 0) written = failure;
       // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.
@@ -106,6 +108,7 @@ async function bundleWith(builder: Builder, imports: Imports, entry: string, low
     modules: [...imports.modules].sort(),
     libraries: new Map(await Promise.all(shared)),
     packages: packages?.bundle,
+    hasFetchOnlyPackage: imports.hasFetchOnlyPackage,
     files: [...inputs.map((input) => resolve(folder, input)), ...(packages?.files ?? [])].filter(isOfUser),
     manifests: [...imports.manifests].filter(isOfUser),
   };

@@ -10,6 +10,7 @@ import type { Bundle } from "../../runtime/contract.ts";
 import { download } from "./download.ts";
 import { refuseAbsent } from "./extensions.ts";
 import type { FetchUrl, Sources } from "./imports.ts";
+import { checkInstalled, findManifest } from "./manifest.ts";
 
 export interface CompiledScript {
   readonly bundle: Bundle;
@@ -24,7 +25,7 @@ export interface CompiledScript {
 /** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
 export async function compileScript(
   file: string,
-  options: Partial<Omit<Sources, "builder">> = {},
+  options: Partial<Omit<Sources, "builder" | "shared" | "isAsInK6">> = {},
 ): Promise<CompiledScript> {
   const { text, root, required = [], lackingNode = [] } = options;
   if (text === undefined)
@@ -33,6 +34,8 @@ export async function compileScript(
       throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.", error);
     });
   const entry = resolve(file);
+  const manifest = findManifest(dirname(entry), root, (each) => each.shared !== undefined);
+  const shared = manifest?.shared ?? [];
   const downloads = new Map<string, ReturnType<FetchUrl>>();
   const fetchUrl: FetchUrl = (url) => downloads.getOrInsertComputed(url, options.fetchUrl ?? download);
   // The compiled script holds the error of a failed download, if only a `require` asks for it.
@@ -40,7 +43,7 @@ export async function compileScript(
     Promise.all(urls.map((url) => fetchUrl(url).then((module) => hash("sha256", JSON.stringify(module)), String)));
   const { bundle, files, manifests, absentExtensions, urls } = await compileOnce({
     // An archive is unpacked into another folder each time.
-    settings: root === undefined ? ["k6", entry, text && hash("sha256", text), required, lackingNode] : null,
+    settings: root === undefined ? ["k6", entry, text && hash("sha256", text), required, lackingNode, shared] : null,
     async compile(builder) {
       const { compile } = await import("./compiler.ts");
       const used = new Set<string>();
@@ -48,14 +51,16 @@ export async function compileScript(
         used.add(url);
         return fetchUrl(url);
       };
-      const compiled = await compile(entry, { ...options, builder, fetchUrl: noting });
+      const compiled = await compile(entry, { ...options, builder, fetchUrl: noting, shared });
       return { ...compiled, urls: [...used], hashes: await hashDownloads([...used]) };
     },
     isCurrent: async (kept) => (await hashDownloads(kept.urls)).every((now, i) => now === kept.hashes[i]),
   });
+  // An archive has only the packages that its script imports.
+  if (manifest !== undefined && root === undefined) checkInstalled(manifest, dirname(entry), files);
   return {
     bundle,
-    files: [...files, ...manifests],
+    files: [...new Set([...files, ...manifests, ...(manifest === undefined ? [] : [manifest.file])])],
     checkExtensions: (exports) => refuseAbsent(absentExtensions, exports),
     hashSources: () => hashOf(dirname(file), files, new Map(urls.map((url) => [url, fetchUrl(url)])), text),
   };

@@ -1,7 +1,7 @@
 // Bundles a script and transforms the result. Only a script that is not in the cache needs this file and its imports.
 
 import { stopIfIdle } from "../../../../common/esbuild.ts";
-import { type PackageBundle, packageOf } from "../../../../engine/javascript/package-bundle.ts";
+import { type PackageBundle, packageOf, SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
 import { shrinkHeap, withOneCollection } from "../../../../engine/threads/garbage.ts";
 import type { Bundle } from "../../runtime/contract.ts";
 import { bundle } from "./bundler.ts";
@@ -23,9 +23,14 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
   const work = (): Transformed | null => transform(bundled, lowersFields);
   const transformed = bundled.code.length > MIN_LARGE_LENGTH ? await inLittleMemory(work) : work();
   if (transformed === null) return compile(entry, sources, true);
-  const { code, map, absentExtensions, uses } = transformed;
-  const { modules, files, manifests } = bundled;
-  const packages = packagesOf(bundled.packages, files, uses);
+  const { code, map, absentExtensions, uses, usesPromises, assignedGlobals } = transformed;
+  const { modules, files, manifests, hasFetchOnlyPackage } = bundled;
+  // A script without promises is one for k6, where a package's callbacks may block. They can only if it is compiled too.
+  if (hasFetchOnlyPackage && !usesPromises && !modules.includes(SCRIPT_MODULE) && sources.isAsInK6 !== true)
+    return compile(entry, { ...sources, isAsInK6: true }, lowersFields);
+  const ofFetch = hasFetchOnlyPackage ? "relies" : uses.fetch;
+  const needed = packagesOf(bundled.packages, files, { ...uses, fetch: ofFetch });
+  const packages = needed?.copied?.length ? { ...needed, assignedGlobals } : needed;
   const usesProcess = packages !== undefined && uses.process !== "none";
   return {
     bundle: {
@@ -50,7 +55,8 @@ function packagesOf(
   uses: Transformed["uses"],
 ): PackageBundle | undefined {
   const needsProcess = uses.process === "relies" && files.some((file) => packageOf(file) !== null);
-  const packages = bundled ?? (uses.fetch === "relies" || needsProcess ? { code: "", names: {} } : undefined);
+  const packages =
+    bundled ?? (uses.fetch === "relies" || needsProcess ? { code: "", names: {}, copied: [] } : undefined);
   return packages !== undefined && uses.fetch !== "none" ? { ...packages, sendsHttp: true } : packages;
 }
 

@@ -1,21 +1,13 @@
 // Finds the script file that stands for an extension of k6: one that package.json names, or one of our own.
 
-import { readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { type Place, PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
-import { orElse } from "../../../../common/or-else.ts";
-import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { builtInModule } from "../../runtime/modules.ts";
+import { exampleOf, EXTENSION_NAME, findManifest } from "./manifest.ts";
 
 /** The files in this folder find their clients among loadswarm's own dependencies. */
 const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "extensions");
-
-const NAME = /^k6\/(?:x|experimental)\/./;
-
-function exampleOf(specifier: string): string {
-  return `"loadswarm": {"extensions": {"${specifier}": "./${specifier.split("/").at(-1)}.ts"}}`;
-}
 
 export function isBuiltInFile(path: string): boolean {
   return (path + sep).startsWith(BUILT_IN_FOLDER + sep);
@@ -34,13 +26,10 @@ export interface Extension {
  * @throws LoadswarmError PLAN_INVALID
  */
 export function findExtension(specifier: string, scriptFolder: string, root?: string): Extension | null {
-  if (!NAME.test(specifier)) return null;
-  for (let folder = scriptFolder; ; folder = dirname(folder)) {
-    const manifest = join(folder, "package.json");
-    const target = extensionsIn(manifest)[specifier];
-    if (target !== undefined) return { target, folder, manifest };
-    if (folder === root || folder === dirname(folder)) break;
-  }
+  if (!EXTENSION_NAME.test(specifier)) return null;
+  const found = findManifest(scriptFolder, root, ({ extensions }) => specifier in extensions);
+  if (found !== undefined)
+    return { target: found.extensions[specifier]!, folder: dirname(found.file), manifest: found.file };
   const { file } = builtInModule(specifier);
   return file === undefined ? null : { target: `./${file}`, folder: BUILT_IN_FOLDER, manifest: null };
 }
@@ -63,24 +52,4 @@ export function refuseAbsent(extensions: readonly AbsentExtension[], running: re
     `${exampleOf(used.name)}. Or run only the scenarios that do not use it.`;
   if (used.place === undefined) throw new LoadswarmError("PLAN_INVALID", `The script: ${reason}`, hint);
   throw new PlacedError("PLAN_INVALID", used.place, reason, hint);
-}
-
-function extensionsIn(manifest: string): Readonly<Record<string, string>> {
-  const text = orElse(() => readFileSync(manifest, "utf8"), "").replace(/^\ufeff/, "");
-  if (!text.includes('"loadswarm"')) return {};
-  const invalid = (why: string): LoadswarmError =>
-    new LoadswarmError("PLAN_INVALID", `${manifest} ${why}`, `Write it as in ${exampleOf("k6/x/name")}.`);
-  const json: unknown = orElse(() => JSON.parse(text), null);
-  if (!isMap(json)) throw invalid("is not a JSON object");
-  const { loadswarm: settings = {} } = json;
-  if (!isMap(settings)) throw invalid('has a "loadswarm" that is not an object');
-  const { extensions = {}, ...others } = settings;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalid(`has the unknown key "${unknown}" in "loadswarm"`);
-  if (!isMap(extensions)) throw invalid('has "extensions" that are not an object');
-  for (const [name, target] of Object.entries(extensions)) {
-    if (!NAME.test(name)) throw invalid(`names the extension "${name}", which does not begin with k6/x/`);
-    if (typeof target !== "string" || target === "") throw invalid(`gives no file for the extension "${name}"`);
-  }
-  return extensions as Record<string, string>;
 }

@@ -10,7 +10,7 @@ import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-lim
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
-import { packageOf, SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
+import { SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
 import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { REQUIRED_MODULES } from "../../runtime/contract.ts";
@@ -24,8 +24,6 @@ import { throwingModule, withThrowingAssignments } from "./mistakes.ts";
 const MAX_DOWNLOADS = 500;
 
 const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
-
-const WAITS_FOR_PROMISE = /\b(?:async|await|blockOn|measure|Promise)\b|\.(?:then|catch|finally)\b/;
 
 export const RESOLUTION = { platform: "neutral", mainFields: ["browser", "module", "main"] } satisfies BuildOptions;
 
@@ -44,6 +42,10 @@ export interface Sources {
   readonly required?: readonly string[];
   /** The files whose init code has failed for lack of Node. Paths are relative to the entry script's folder. */
   readonly lackingNode?: readonly string[];
+  /** The packages that `loadswarm.shared` lists. */
+  readonly shared?: readonly string[];
+  /** If true, a package that needs only `fetch` is compiled with the script. */
+  readonly isAsInK6?: boolean;
 }
 
 function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: string): OnResolveResult & OnLoadResult {
@@ -67,20 +69,21 @@ export class Imports implements Plugin {
   readonly injected: string[] = [];
   /** True if a file calls `require` with a partly computed path, such as `"./" + name`. */
   hasPatterns = false;
+  /** True if a package needs nothing of Node but `fetch`. */
+  hasFetchOnlyPackage = false;
   readonly #sources: Sources;
   readonly #hidesPatterns: boolean;
   readonly #folder: string;
   readonly #lackingNode: readonly string[];
   readonly #size = new CodeSize();
   #downloads = 0;
-  #hasMovedForFetch = false;
   readonly #entry: string;
   readonly #repairs: Repairs;
   /** The text of each module as it was written, and the modules that its import statements name. */
   readonly #loaded = new Map<string, string>();
   readonly #imported = new Map<string, Set<string>>();
 
-  constructor(entry: string, sources: Sources, hidesPatterns = false, repairs: Repairs = new Map(), mayAwait = true) {
+  constructor(entry: string, sources: Sources, hidesPatterns = false, repairs: Repairs = new Map()) {
     const { text, required = [] } = sources;
     this.#sources = sources;
     this.#entry = entry;
@@ -94,9 +97,10 @@ export class Imports implements Plugin {
       // Many libraries require Node's modules in branches that never run here. They stay, so their callbacks may block.
       works: ({ importsModule, usesFetch, files }) => {
         const isLoadable = !importsModule && !files.some((file) => this.#lackingNode.includes(file));
-        this.#hasMovedForFetch ||= isLoadable && usesFetch && mayAwait;
-        return isLoadable && !(usesFetch && mayAwait);
+        this.hasFetchOnlyPackage ||= isLoadable && usesFetch;
+        return isLoadable && (!usesFetch || sources.isAsInK6 === true);
       },
+      shared: sources.shared ?? [],
       isOwnFolder: isBuiltInFile,
     });
     if (text !== undefined) this.texts.set(entry, text);
@@ -126,15 +130,6 @@ export class Imports implements Plugin {
       contents: await readJslib(path, this.#sources.builder),
     }));
   };
-
-  /**
-   * True if a package was given Node only because it names `fetch`, although the user's own files wait for no promise. They
-   * then use other parts of it, whose callbacks may block and whose variables are each VU's own, as in k6.
-   */
-  get hasMovedInVain(): boolean {
-    const waits = ([path, text]: [string, string]): boolean => packageOf(path) === null && WAITS_FOR_PROMISE.test(text);
-    return this.#hasMovedForFetch && !this.#loaded.entries().some(waits);
-  }
 
   /** Adds repairs for the errors of a failed build. Returns false if one is in a module that is certain to be loaded. */
   repair(errors: readonly Message[]): boolean {

@@ -74,6 +74,10 @@ export class LinkingRewriter {
     }
   }
 
+  get assignedGlobals(): string[] {
+    return [...this.#replacedNames].sort();
+  }
+
   #changeStandard(target: Of<"MemberExpression">, nodes: readonly AnyNode[]): void {
     const { object, parent } = target;
     const text = ({ start, end }: AnyNode): string => this.#edits.code.slice(start, end);

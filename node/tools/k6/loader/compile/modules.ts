@@ -1,7 +1,7 @@
 // Generates the code through which a bundle gets k6's modules, and the files that it requires at run time.
 
 import type { AnyNode } from "acorn";
-import { isPackageKey } from "../../../../engine/javascript/package-bundle.ts";
+import { isModuleKey, isPackageKey } from "../../../../engine/javascript/package-bundle.ts";
 import { absenceOf } from "../../runtime/modules.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
@@ -21,7 +21,7 @@ export class ModuleRewriter {
   readonly #edits: Edits;
   readonly #options: ModuleOptions;
   readonly #declarations: Set<string>;
-  /** If the script patches a module, maps each name imported from it to code that reads the export's current value. */
+  /** Maps each name from a package, or from a module that the script patches, to code that reads its current value. */
   readonly #liveImports = new Map<string, string>();
 
   /** Statements that must run before the script are added to `declarations`. */
@@ -30,11 +30,12 @@ export class ModuleRewriter {
     this.#options = options;
     this.#declarations = declarations;
     for (const node of statements) {
-      if (node.type !== "ImportDeclaration" || !options.analysis.patchedModules.has(String(node.source.value)))
-        continue;
+      if (node.type !== "ImportDeclaration") continue;
+      const specifier = String(node.source.value);
       for (const each of node.specifiers) {
         const name = importedName(each);
-        if (name !== undefined && name !== "default")
+        if (isInstalled(specifier)) this.#liveImports.set(each.local.name, `(0, ${this.#exportOf(specifier, name)})`);
+        else if (options.analysis.patchedModules.has(specifier) && name !== undefined && name !== "default")
           this.#liveImports.set(each.local.name, `(0, ${options.prefix}m${each.local.name}[${quote(name)}])`);
       }
     }
@@ -43,13 +44,12 @@ export class ModuleRewriter {
   import(node: Of<"ImportDeclaration">): void {
     const { prefix: $, libraries, analysis } = this.#options;
     const specifier = String(node.source.value);
+    if (isInstalled(specifier)) return this.#importInPlace(node, specifier);
     const builtIn = specifier.startsWith("k6/x/")
       ? `(${$}.extension?.(${quote(specifier)}) ?? ${this.#standIn(specifier, "extension")})`
       : `${$}.import(${quote(specifier)})`;
     const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? builtIn;
     const isPatched = analysis.patchedModules.has(specifier);
-    // A package may be imported only for what it does when it is loaded.
-    if (node.specifiers.length === 0 && isPackageKey(specifier)) this.#declarations.add(`${module};`);
     for (const each of node.specifiers) {
       const [name, local] = [importedName(each), each.local.name];
       const whole = isPatched ? `${this.#patchable()}(${module})` : module;
@@ -57,6 +57,19 @@ export class ModuleRewriter {
       if (this.#liveImports.has(local)) this.#declarations.add(`const ${$}m${local} = ${module}.default;`);
     }
     this.#edits.replace(node.start, node.end, "");
+  }
+
+  /** A package is loaded in the order of the imports, because it may need a polyfill that an earlier one has installed. */
+  #importInPlace(node: Of<"ImportDeclaration">, key: string): void {
+    // Only an `export` reads these variables.
+    const variables = node.specifiers.map(
+      (each) => `var ${each.local.name} = ${this.#exportOf(key, importedName(each))};`,
+    );
+    this.#edits.replace(node.start, node.end, variables.join("") || `${this.#exportOf(key)};`);
+  }
+
+  #exportOf(key: string, name?: string): string {
+    return `${this.#options.prefix}.import(${quote(key)})${name === undefined ? "" : `[${quote(name)}]`}`;
   }
 
   /** Returns the value of the global `require`. */
@@ -72,7 +85,8 @@ export class ModuleRewriter {
     const { name, parent, binding } = node;
     const declaration = binding?.declarations[0];
     if (declaration === undefined || declaration === node) return undefined;
-    if (declaration.parent.type === "ImportSpecifier") return this.#liveImports.get(name);
+    if (declaration.parent.type.startsWith("Import"))
+      return /^(?:Import|Export)\w*Specifier$/.test(parent.type) ? undefined : this.#liveImports.get(name);
     // esbuild renames `require` to `__require`, and has already bundled the calls with a literal argument.
     if (!/^__require\d*$/.test(name) || parent.type === "UnaryExpression") return undefined;
     const [specifier] = isCallee(node) && "arguments" in parent ? parent.arguments : [];
@@ -109,6 +123,10 @@ export class ModuleRewriter {
     );
     return name;
   }
+}
+
+function isInstalled(specifier: string): boolean {
+  return isPackageKey(specifier) && !isModuleKey(specifier);
 }
 
 /** Returns undefined for the import of a whole module. */

@@ -3,7 +3,7 @@
 import type { AnyNode } from "acorn";
 import { packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import { Reach, statementOf } from "./reach.ts";
-import { isTarget, makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
+import { isFunction, isGlobal, isTarget, makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
 
 /** Returns true if a VU may call `eval` or `new Function`. VUs never run `handleSummary`. */
 export function vusMayMakeCode(syntax: Syntax, fileOf: (statement: AnyNode) => string | undefined): boolean {
@@ -59,6 +59,26 @@ export function extensionUses(syntax: Syntax, isExtension: (specifier: string) =
   return imports.map((node) => ({ node, exports: names.filter((_, i) => reached[i]!.has(node)) }));
 }
 
+function isOwnFile(file: string): boolean {
+  return !/^\w\w+:/.test(file) && packageOf(file) === null;
+}
+
+/** Returns true if the user's own files, which lie before the offset `end`, make a promise or wait for one. */
+export function ownCodeUsesPromises(
+  syntax: Syntax,
+  fileOf: (statement: AnyNode) => string | undefined,
+  end: number,
+): boolean {
+  const isOfPromise = (node: AnyNode): boolean =>
+    node.type === "AwaitExpression" ||
+    (isFunction(node) && node.async) ||
+    isGlobal(node, "Promise") ||
+    (node.type === "MemberExpression" && /^(?:then|catch|finally)$/.test(nameOf(node) ?? ""));
+  // The bundler's helpers belong to no file.
+  const isOwn = (file = ""): boolean => file !== "" && isOwnFile(file);
+  return syntax.nodes.some((node) => node.start < end && isOfPromise(node) && isOwn(fileOf(statementOf(node))));
+}
+
 /** A file "tests" for a global with `typeof`, or brings its own. Otherwise it "relies" on one that it names. */
 export type GlobalUse = "none" | "tests" | "relies";
 
@@ -71,7 +91,7 @@ export function ownUseOf(name: string, syntax: Syntax, fileOf: (statement: AnyNo
     ...members.filter((node) => nameOf(node) === name),
   ];
   const byFile = Map.groupBy(uses, (node) => fileOf(statementOf(node)) ?? "");
-  const own = [...byFile].filter(([file]) => !/^\w\w+:/.test(file) && packageOf(file) === null);
+  const own = [...byFile].filter(([file]) => isOwnFile(file));
   if (own.length === 0) return "none";
   const isTest = ({ parent }: AnyNode): boolean => parent.type === "UnaryExpression" && parent.operator === "typeof";
   return uses.some(isTarget) || own.every(([, nodes]) => nodes.some(isTest)) ? "tests" : "relies";

@@ -12,7 +12,7 @@ import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { JsonReadRewriter } from "./json-reads.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, mappingHelper } from "./lowering.ts";
-import { extensionUses, type GlobalUse, ownUseOf, vusMayMakeCode } from "./requirements.ts";
+import { extensionUses, type GlobalUse, ownCodeUsesPromises, ownUseOf, vusMayMakeCode } from "./requirements.ts";
 import { parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
@@ -31,6 +31,8 @@ export interface Transformed {
   readonly map: string;
   readonly absentExtensions: readonly AbsentExtension[];
   readonly uses: Readonly<Record<"fetch" | "process", GlobalUse>>;
+  readonly usesPromises: boolean;
+  readonly assignedGlobals: readonly string[];
 }
 
 interface Analysed {
@@ -48,7 +50,7 @@ export function transform(bundled: BundledModule, hasLoweredFields: boolean): Tr
   const analysed = analyse(new Edits(bundled.code + helpers, bundled.map));
   const { hasBlockingFields, iterations } = analysed.analysis;
   if (hasBlockingFields && !hasLoweredFields) return null;
-  return rewrite(bundled, analysed, prefix, iterations.size === 0 ? helpers.length : 0);
+  return rewrite(bundled, analysed, prefix, helpers.length, iterations.size > 0);
 }
 
 function analyse(edits: Edits): Analysed {
@@ -65,8 +67,15 @@ function unusedPrefix(code: string): string {
   return prefix;
 }
 
-/** The last `unusedLength` characters of the analysed code are left out. */
-function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unusedLength: number): Transformed {
+/** The last `helpersLength` characters of the analysed code are left out unless they are needed. */
+function rewrite(
+  bundled: BundledModule,
+  analysed: Analysed,
+  prefix: string,
+  helpersLength: number,
+  needsHelpers: boolean,
+): Transformed {
+  const unusedLength = needsHelpers ? 0 : helpersLength;
   const { edits, syntax, analysis, refuse } = analysed;
   const libraries = new Map([...bundled.libraries.keys()].map((specifier, i) => [specifier, `${prefix}l${i}`]));
   const waiting = new WaitingRewriter(edits, analysis, prefix);
@@ -106,6 +115,8 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
     map,
     absentExtensions,
     uses: { fetch: ownUseOf("fetch", syntax, fileOf), process: ownUseOf("process", syntax, fileOf) },
+    usesPromises: ownCodeUsesPromises(syntax, fileOf, edits.code.length - helpersLength),
+    assignedGlobals: linking.assignedGlobals,
   };
 }
 

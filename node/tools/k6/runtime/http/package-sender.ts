@@ -33,7 +33,7 @@ export function packageSenderOf(scope: Scope, session: Session, vu: Vu | null): 
       headersFor: (url) => (url.protocol === "https:" ? { ...userAgent, ...CODINGS_OF_TLS } : userAgent),
     },
     endpointOf(method, url) {
-      const tags = vu?.tags ?? scope.tags;
+      const tags = vu?.tags ? vu.withCall(vu.tags) : scope.tags;
       // k6 refuses a lone percent sign, which other clients send as it is.
       const text = url.origin + url.pathname.replace(/%(?![\da-f]{2})/gi, "%25") + url.search;
       const hop = { method, target: client.targetOf(text), body: null };
@@ -52,10 +52,16 @@ export function packageSenderOf(scope: Scope, session: Session, vu: Vu | null): 
       const tags = (vu?.tags ?? scope.tags).with("name", name);
       return callsByTags.getOrInsertComputed(tags, () => new CallSeries(scope.context, tags.tags));
     },
-    hold() {
+    hold(onReturned) {
+      if (vu?.isRunning !== true || vu.isInit) return () => {};
       const { promise, resolve } = Promise.withResolvers<void>();
-      if (vu?.isRunning === true && !vu.isInit) void vu.loop.track(promise);
-      return resolve;
+      void vu.loop.track(promise);
+      if (onReturned === undefined) return resolve;
+      const forget = vu.loop.afterReturn(onReturned);
+      return () => {
+        forget();
+        resolve();
+      };
     },
   };
 }

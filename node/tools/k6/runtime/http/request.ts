@@ -165,7 +165,8 @@ export function requestOf(
   params: unknown,
   mayChange = false,
 ): ScriptRequest {
-  const request = new ScriptRequest(sender, sender.vu.tagsFor("Making http requests"), method || "GET", url);
+  const tags = sender.vu.withCall(sender.vu.tagsFor("Making http requests"));
+  const request = new ScriptRequest(sender, tags, method || "GET", url);
   if (body !== undefined && body !== null) request.setBody(body, mayChange);
   if (typeof params === "object" && params !== null) request.setParams(params as Record<string, unknown>);
   return request;

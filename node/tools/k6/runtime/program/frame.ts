@@ -1,6 +1,7 @@
 // Tracks one call of a compiled function that may block. The compiler moves the function's body into an async arrow
 // function, and the frame lets the outer function return the result synchronously if the body never had to wait.
 
+import { rethrowAwaited } from "../../../../engine/javascript/stacks.ts";
 import { Box, claim, suspend, suspension, unbox } from "../contract.ts";
 import type { Turns } from "./turns.ts";
 
@@ -103,7 +104,7 @@ export class AsyncFrame extends Frame {
       awaited.then(inTurn(resolve), inTurn(reject));
     });
     this.#endStretch();
-    return resumed;
+    return turns.hasPackages ? resumed.catch(rethrowAwaited) : resumed;
   }
 
   override fail(thrown: unknown): void {

@@ -4,7 +4,7 @@ import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/tr
 import { withoutColours } from "../../../../common/printable.ts";
 import { headlineOf, packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
-import { bundleStackOf, locateFramesWith } from "../../../../engine/javascript/stacks.ts";
+import { awaitingStackOf, bundleStackOf, locateFramesWith } from "../../../../engine/javascript/stacks.ts";
 import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
 import { restoreOriginals } from "./replacements.ts";
@@ -106,7 +106,8 @@ export class Program {
   describe(error: unknown, packages: Packages | null = null): string {
     try {
       if (!(error instanceof Error)) return withoutColours(this.#describeThrown(error));
-      const calls = this.#callsIn(bundleStackOf(error));
+      const own = this.#callsIn(bundleStackOf(error));
+      const calls = own.length > 0 ? own : this.#callsIn(awaitingStackOf(error));
       if (error instanceof UnawaitedCallError && error.line > 0) calls.unshift({ line: error.line, column: 0 });
       const headline = headlineOf(error, () => packages?.packagesIn(error)[0] ?? packageOf(this.fileOf(error) ?? ""));
       return [withoutColours(headline), ...this.#framesOf(calls)].join("\n    at ");
@@ -131,8 +132,8 @@ export class Program {
     const line = Object.is(value, lastThrown.value) ? lastThrown.line : 0;
     Object.assign(lastThrown, { value: undefined, line: 0 });
     const column = (this.#lines ??= this.#bundle.code.split("\n"))[line - 1]?.indexOf("throw ") ?? 0;
-    const place = line === 0 ? "" : this.#locate({ line, column: Math.max(0, column) });
-    return place === "" ? describeValue(value) : `${describeValue(value)}\n    at ${place}`;
+    const calls = line === 0 ? this.#callsIn(awaitingStackOf(value)) : [{ line, column: Math.max(0, column) }];
+    return [describeValue(value), ...this.#framesOf(calls)].join("\n    at ");
   }
 
   /** Parses a stack trace. A function that may block compiles to a wrapper and a body, whose two frames are merged. */

@@ -46,6 +46,10 @@ export class Turns {
     this.capture = CAPTURES.get(host);
   }
 
+  get hasPackages(): boolean {
+    return this.#host.follow !== undefined;
+  }
+
   /** Calls `start` once no other code of the VU is running. Other code then has to wait until `release` is called. */
   take(start: () => void, context?: Context): void {
     if (this.halted !== undefined) return;

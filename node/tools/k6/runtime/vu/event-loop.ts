@@ -2,6 +2,7 @@
 // code orders the callbacks. This file detects when all of them have finished, and can cancel them.
 
 import { type Owner, owners } from "../../../../engine/javascript/owners.ts";
+import { rethrowAwaited } from "../../../../engine/javascript/stacks.ts";
 import { beginLoading, endLoading } from "../../../../engine/session/pulse.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
 import { type Sleeper, wakeInTurn } from "../../../../timing/wake-ups.ts";
@@ -71,6 +72,8 @@ export class EventLoop {
   #lastTracked: Promise<unknown> | null = null;
   /** What packages have delivered since the last run. It runs at the start of the next one. */
   #waiting: (() => void)[] | null = null;
+  #hasReturned = false;
+  #afterReturn: Set<() => void> | null = null;
 
   constructor(instance: Instance, owner: LoopOwner) {
     this.#instance = instance;
@@ -152,7 +155,8 @@ export class EventLoop {
   blockOn(value: unknown): Promise<unknown> {
     const isTracked = value !== null && value === this.#lastTracked;
     this.#lastTracked = null;
-    return this.#instance.yieldUntil(isTracked ? (value as Promise<unknown>) : this.track(Promise.resolve(value)));
+    const tracked = isTracked ? (value as Promise<unknown>) : this.track(Promise.resolve(value));
+    return this.#instance.yieldUntil(tracked).catch(rethrowAwaited);
   }
 
   /** Fails the current run with an error that nothing has caught. Returns false if the loop is idle. */
@@ -206,6 +210,13 @@ export class EventLoop {
     promise.then(settle(resolve), settle(reject));
     this.#lastTracked = tracked;
     return tracked;
+  }
+
+  /** Calls `callback` once the function of this run has returned and its promise has settled. The result undoes that. */
+  afterReturn(callback: () => void): () => void {
+    if (this.#hasReturned) callback();
+    else (this.#afterReturn ??= new Set()).add(callback);
+    return () => void this.#afterReturn?.delete(callback);
   }
 
   /** Calls `callback` after the thread has processed pending I/O, unless the loop stops first. */
@@ -271,6 +282,7 @@ export class EventLoop {
     this.#isRunning = true;
     this.#holds = 0;
     this.#hasPromises = false;
+    this.#hasReturned = false;
   }
 
   #stop(): void {
@@ -278,7 +290,7 @@ export class EventLoop {
     if (this.#isLoading) endLoading();
     this.#isLoading = false;
     this.#isRunning = false;
-    this.#result = undefined;
+    this.#keep(undefined);
     this.#lastTracked = null;
   }
 
@@ -305,14 +317,22 @@ export class EventLoop {
    * does, because the loop cannot see what they have in flight.
    */
   readonly #onReturned = (result: unknown): void => {
-    if (!(result instanceof Promise)) return void (this.#result = result);
+    if (!(result instanceof Promise)) return this.#keep(result);
     const epoch = this.#epoch;
     this.#hasPromises = true;
     (this.#owner.connections === null ? result : this.track(result)).then(
-      (value) => void (epoch === this.#epoch && (this.#result = value)),
+      (value) => void (epoch === this.#epoch && this.#keep(value)),
       (error) => this.#fail(epoch, error),
     );
   };
+
+  #keep(result: unknown): void {
+    this.#result = result;
+    this.#hasReturned = true;
+    if (this.#afterReturn === null) return;
+    for (const callback of this.#afterReturn) callback();
+    this.#afterReturn = null;
+  }
 
   /** Stops the loop if nothing is pending. If promise callbacks are still due, it checks again after they have run. */
   #endIfIdle(): void {

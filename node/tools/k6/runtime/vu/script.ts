@@ -5,6 +5,7 @@ import { posix } from "node:path";
 import { orElse } from "../../../../common/or-else.ts";
 import { unpacked } from "../../../../common/packed-json.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
+import { awaitingStackOf } from "../../../../engine/javascript/stacks.ts";
 import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
 import type { LogLine, RunResources } from "../../../../engine/resources.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
@@ -154,7 +155,9 @@ function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
 
 function stackOf(error: unknown): string | null {
   try {
-    return error instanceof Error && typeof error.stack === "string" ? `${error.message}\n${error.stack}` : null;
+    return error instanceof Error && typeof error.stack === "string"
+      ? `${error.message}\n${error.stack}${awaitingStackOf(error)}`
+      : null;
   } catch {
     // The script's own getter threw.
     return null;

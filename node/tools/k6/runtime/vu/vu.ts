@@ -1,8 +1,10 @@
 // A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
 
 import { Connections, INTERRUPTED, type RequestSender } from "../../../../engine/javascript/owners.ts";
+import type { VuPackages } from "../../../../engine/javascript/vu-packages.ts";
 import { unwatched } from "../../../../engine/recording/misses.ts";
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
+import { nameOfCall } from "../../../../engine/session/measured-call.ts";
 import { Session } from "../../../../engine/session/session.ts";
 import type { Refusal } from "../../../../net/guard.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
@@ -47,6 +49,7 @@ export class Vu implements VuHost, LoopOwner {
   readonly globals: Record<string, unknown>;
   readonly loop: EventLoop;
   readonly connections: Connections | null;
+  readonly packages: VuPackages | null;
   readonly follow: VuHost["follow"];
   /** `activate` sets `scope`, `session` and `tags` after the init code. Until then, the VU cannot send or record. */
   scope: Scope | null = null;
@@ -80,6 +83,7 @@ export class Vu implements VuHost, LoopOwner {
     if (script.packages !== null) this.follow = (promise) => this.loop.follow(promise);
     this.#builtins = builtins;
     builtins.addGlobals(this);
+    this.packages = script.packages?.copiesFor(this.globals, this.connections!) ?? null;
     this.#instance = script.program.instantiate(this);
     this.loop = new EventLoop(this.#instance, this);
   }
@@ -166,6 +170,11 @@ export class Vu implements VuHost, LoopOwner {
   tagsFor(use: string): TagSet {
     if (this.#listener === null) throw CANCELLED;
     return this.tagsToRecord(use);
+  }
+
+  /** Adds the tag `call` for a request inside `measure`. */
+  withCall(tags: TagSet): TagSet {
+    return this.session?.isMeasuring === true ? tags.with("call", nameOfCall() ?? tags.get("call") ?? "") : tags;
   }
 
   /** Like `tagsFor`, for a check or a metric. A package's listener may record those between two iterations. */
