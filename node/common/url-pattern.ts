@@ -2,7 +2,7 @@
 
 /** This stands for a segment that has more than `MAX_SIBLINGS` values, such as the names of users. */
 export const ANY_SEGMENT = "*";
-const ID = "{id}";
+export const ID = "{id}";
 /** Further segments and keys are left out, so that an endpoint stays short whatever the URL. */
 const [MAX_SEGMENTS, MAX_KEYS] = [32, 16];
 /** A longer segment is a token, and a longer key is cut. */
@@ -49,6 +49,11 @@ function segmentOf(segment: string): string {
   if (extension === "" || !stem.includes(".")) return isId(stem) ? ID + extension : segment;
   // A bundler puts a hash between a file's name and its extension, whereas `jquery-3.5.1` is a version.
   return stem.replace(/[^.]{6,}/g, (part) => (HEX.test(part) || TOKEN.test(part) ? ID : part)) + extension;
+}
+
+/** Returns true for an id that was recognised only because it happens to mix letters and digits. */
+export function isRandomToken(text: string): boolean {
+  return !HEX.test(text) && !/^[\d,:.-]*$|[_-]\d+$/.test(text) && !NUMBERED_THING.test(text) && isId(text);
 }
 
 function isId(text: string): boolean {

@@ -1,5 +1,6 @@
 // Decides in which row of the summary each series of requests is counted, for the tables and the thresholds alike.
 
+import { withRandomIds } from "../../common/random-ids.ts";
 import {
   ANY_SEGMENT,
   endpointIn,
@@ -19,16 +20,27 @@ export function byRow<S extends SeriesKey & { readonly count?: number }>(
   all: readonly S[],
   planned: Pick<ReadonlySet<string>, "has"> = new Set(),
 ): Map<string, S[]> {
-  const byRoute = Map.groupBy(all, routeOf);
+  const isFree = (route: string): boolean => !planned.has(route) && URL_OR_PATH.test(route);
+  const visits = all.map((series) => ({
+    route: routeOf(series),
+    url: valueOf(series, "name") ?? "",
+    requests: series.count ?? 1,
+  }));
+  const withIds = withRandomIds(
+    visits.filter(({ route }) => isFree(route)),
+    isFrequent,
+  );
+  const routeBySeries = new Map(visits.map(({ route }, i) => [all[i]!, withIds.get(route) ?? route]));
+  const byRoute = Map.groupBy(all, (series) => routeBySeries.get(series)!);
   const requestsOf = (route: string): number => sum(byRoute.get(route)!.map(({ count = 1 }) => count));
-  const wider = widened(new Set(byRoute.keys().filter((name) => !planned.has(name) && URL_OR_PATH.test(name))));
+  const wider = widened(new Set(byRoute.keys().filter(isFree)));
   for (const routes of Map.groupBy(wider.keys(), (route) => wider.get(route)).values()) {
     const counts = routes.map(requestsOf).sort((a, b) => a - b);
     const typical = routes.length === 1 ? 0 : counts[Math.floor((counts.length - 1) / 2)]!;
     for (const route of routes)
       if (!route.includes(ANY_SEGMENT) && isFrequent(requestsOf(route), typical)) wider.delete(route);
   }
-  return Map.groupBy(all, (series) => wider.get(routeOf(series)) ?? routeOf(series));
+  return Map.groupBy(all, (series) => wider.get(routeBySeries.get(series)!) ?? routeBySeries.get(series)!);
 }
 
 /** A thread counts the first requests of a frequent route under a `*`, which their URL undoes as long as it is known. */

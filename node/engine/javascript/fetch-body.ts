@@ -3,22 +3,26 @@
 // The HTTP clients cannot pause a response. So what has not been read counts in the thread's budget, and so does all of a
 // body that is read as a whole.
 
-import { PassThrough, pipeline, Readable, Transform } from "node:stream";
+import { Duplex, PassThrough, pipeline, type Readable, Transform } from "node:stream";
 import zlib from "node:zlib";
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { orElse } from "../../common/or-else.ts";
 import { keptBytes, OVER_BUDGET } from "../../protocols/http/body.ts";
 import { decoded } from "./decoding.ts";
+import { Delivery } from "./open-responses.ts";
 
 /** As Node's `fetch` does, these accept a stream that lacks its end, and `deflate` one without zlib's header. */
 const LENIENT = { finishFlush: zlib.constants.Z_SYNC_FLUSH };
-const DECODERS = new Map<string, (start: Buffer | undefined) => Transform>([
+const DECODERS = new Map<string, () => Duplex>([
   ["gzip", () => zlib.createGunzip(LENIENT)],
-  ["deflate", (start) => (start && (start[0]! & 0x0f) !== 8 ? zlib.createInflateRaw : zlib.createInflate)(LENIENT)],
+  ["deflate", () => Duplex.from(inflate)],
   ["br", () => zlib.createBrotliDecompress({ finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH })],
   ["zstd", () => zlib.createZstdDecompress({ finishFlush: zlib.constants.ZSTD_e_flush })],
 ]);
 const WHOLE_READERS = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"] as const;
+
+/** A signal may have any value as its reason. */
+export type Outcome = "complete" | { readonly error: unknown };
 
 /** What the bodies of this thread hold while they arrive or are being read. */
 let allBytes = 0;
@@ -28,12 +32,19 @@ export class FetchBody {
   readonly #early: Buffer[] = [];
   #earlyBytes = 0;
   #source: PassThrough | null = null;
-  #outcome: "complete" | Error | null = null;
+  #outcome: Outcome | null = null;
+  readonly #delivery = new Delivery();
+  #isPulling = false;
   #isReadWhole = false;
   /** What a reader of the whole body has collected so far. */
   #collectedBytes = 0;
   #countedBytes = 0;
   #isOverBudget = false;
+
+  /** True if the test has read all that has come, and wants more. */
+  get isAwaited(): boolean {
+    return this.#isReadWhole || (this.#isPulling && !this.#delivery.isUnderWay);
+  }
 
   /** Returns false if the thread cannot keep these bytes too. */
   write(bytes: Buffer): boolean {
@@ -44,35 +55,64 @@ export class FetchBody {
     return this.#count();
   }
 
-  end(outcome: "complete" | Error): void {
+  end(outcome: Outcome): void {
     if (this.#outcome !== null) return;
     this.#outcome = outcome;
     this.#count();
     if (outcome === "complete") this.#source?.end();
-    else this.#source?.destroy(outcome);
+    else this.#source?.destroy();
   }
 
-  /** `onCancel` is called if the test cancels the body before its end, or if it has become too large. */
-  responseOf(init: ResponseInit, encoding: string, onCancel: (isOverBudget: boolean) => void): Response {
+  /**
+   * `onCancel` is called if the test cancels the body before its end, or if it has become too large. As in Node, a body that
+   * has arrived cannot be read once the request's signal has fired.
+   */
+  responseOf(
+    init: ResponseInit,
+    encoding: string,
+    onCancel: (isOverBudget: boolean) => void,
+    signalOf: (() => AbortSignal) | null,
+  ): Response {
     const codings = encoding.toLowerCase().replaceAll("x-gzip", "gzip");
     // Most bodies are complete by now, and streams would cost several times as much.
     const whole =
       this.#outcome === "complete" ? orElse(() => decoded(Buffer.concat(this.#early), codings), null) : null;
-    if (whole !== null) return new Response(whole as Uint8Array<ArrayBuffer>, init);
-    const response = new Response(Readable.toWeb(this.#streamOf(codings, onCancel)) as ReadableStream, init);
-    for (const name of WHOLE_READERS) {
-      const value = (): Promise<unknown> => {
-        this.#isReadWhole = true;
-        return Response.prototype[name].call(response);
-      };
-      Object.defineProperty(response, name, { value, writable: true, configurable: true });
-    }
-    return response;
+    if (whole !== null && signalOf === null) return new Response(whole as Uint8Array<ArrayBuffer>, init);
+    const body =
+      (whole as Uint8Array<ArrayBuffer> | null) ?? this.#webStreamOf(this.#streamOf(codings, onCancel), signalOf);
+    return new WatchedResponse(body, init, () => {
+      signalOf?.().throwIfAborted();
+      this.#isReadWhole = true;
+    });
+  }
+
+  /** The stream asks for a piece only when the test does, which shows whether the test is waiting. */
+  #webStreamOf(decodedBody: Readable, signalOf: (() => AbortSignal) | null): ReadableStream {
+    const chunks = decodedBody[Symbol.asyncIterator]();
+    return new ReadableStream({
+      type: "bytes",
+      pull: async (controller) => {
+        signalOf?.().throwIfAborted();
+        this.#isPulling = true;
+        const { value, done } = await chunks.next().catch((error) => {
+          throw this.#outcome === null || this.#outcome === "complete" || this.#isOverBudget
+            ? error
+            : this.#outcome.error;
+        });
+        this.#isPulling = false;
+        this.#delivery.begin();
+        // The stream takes over the memory of a piece, which a buffer may share with others.
+        if (!done) return controller.enqueue(new Uint8Array(value));
+        controller.close();
+        controller.byobRequest?.respond(0);
+      },
+      cancel: () => void decodedBody.destroy(),
+    });
   }
 
   #streamOf(codings: string, onCancel: (isOverBudget: boolean) => void): Readable {
     const source = (this.#source = new PassThrough());
-    const decoders = codings.split(",").flatMap((coding) => DECODERS.get(coding.trim())?.(this.#early[0]) ?? []);
+    const decoders = codings.split(",").flatMap((coding) => DECODERS.get(coding.trim())?.() ?? []);
     // A small compressed body can fill any memory, also after its request has ended.
     const counter = new Transform({
       transform: (chunk: Buffer, _, done) => {
@@ -87,7 +127,7 @@ export class FetchBody {
     });
     for (const chunk of this.#early.splice(0)) source.write(chunk);
     if (this.#outcome === "complete") source.end();
-    else if (this.#outcome !== null) source.destroy(this.#outcome);
+    else if (this.#outcome !== null) source.destroy();
     return counter;
   }
 
@@ -101,4 +141,35 @@ export class FetchBody {
     this.#isOverBudget ||= moreBytes > 0 && !threadBudget.admitsBodies(keptBytes(), allBytes);
     return !this.#isOverBudget;
   }
+}
+
+/** Tells its owner when the test begins to read the whole body. */
+class WatchedResponse extends Response {
+  readonly #onRead: () => void;
+
+  constructor(body: ConstructorParameters<typeof Response>[0], init: ResponseInit, onRead: () => void) {
+    super(body, init);
+    this.#onRead = onRead;
+  }
+
+  static {
+    Object.defineProperty(this, "name", { value: "Response" });
+    for (const name of WHOLE_READERS) {
+      const value = async function (this: WatchedResponse): Promise<unknown> {
+        this.#onRead();
+        return Response.prototype[name].call(this);
+      };
+      Object.defineProperty(this.prototype, name, { value, writable: true, configurable: true });
+    }
+  }
+}
+
+/** Only the first byte tells whether the stream has zlib's header. */
+async function* inflate(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const chunks = source[Symbol.asyncIterator]();
+  const first = await chunks.next();
+  if (first.done) return;
+  const inflater = ((first.value[0]! & 0x0f) === 8 ? zlib.createInflate : zlib.createInflateRaw)(LENIENT);
+  inflater.write(first.value);
+  yield* pipeline({ [Symbol.asyncIterator]: () => chunks }, inflater, () => {});
 }

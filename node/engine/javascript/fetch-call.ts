@@ -76,9 +76,9 @@ export class FetchCall extends LastExchange implements Call, Sink {
     return this;
   }
 
-  /** Ends the request because its client wants no more of it. */
-  cancel(reason: unknown): void {
-    this.#endWith((exchange) => cancellationOf(exchange, reason));
+  /** Ends the request because its client wants no more of it. `wasWaiting` says that it was waiting for the body. */
+  cancel(reason?: unknown, wasWaiting = false): void {
+    this.#endWith((exchange) => cancellationOf(exchange, reason, wasWaiting));
   }
 
   failOverBudget(): void {

@@ -6,8 +6,9 @@ import { isRedirect, redirected } from "../../protocols/http/redirect.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { wakeInTurn } from "../../timing/wake-ups.ts";
 import type { Caller } from "../session/call.ts";
-import { FetchBody } from "./fetch-body.ts";
+import { FetchBody, type Outcome } from "./fetch-body.ts";
 import { FetchCall, type FetchListener } from "./fetch-call.ts";
+import { isEndless } from "./open-responses.ts";
 import { INTERRUPTED, type Owner, type RequestSender } from "./owners.ts";
 import { whenAllowed } from "./sockets.ts";
 import { readBody, typeOfForm } from "./streamed-body.ts";
@@ -30,8 +31,9 @@ const ofNode = globalThis.fetch;
 
 export async function fetchFor(owner: Owner, input: unknown, init?: RequestInit): Promise<Response> {
   // Only undici has these options. Its requests are observed (http-clients.ts), which needs a test with packages.
-  const needsUndici = init?.dispatcher !== undefined || Boolean(init?.integrity);
-  if (needsUndici && owner.connections !== null) return ofNode(input as string, init);
+  const dispatcher = init?.dispatcher ?? owner.packages?.dispatcher;
+  const needsUndici = dispatcher !== undefined || Boolean(init?.integrity);
+  if (needsUndici && owner.connections !== null) return ofNode(input as string, { ...init, dispatcher } as RequestInit);
   if (needsUndici) throw failed("the options dispatcher and integrity need a processor that imports undici");
   const asked = new Request(input as string, { duplex: "half", ...init });
   const url = new URL(asked.url);
@@ -45,9 +47,10 @@ export async function fetchFor(owner: Owner, input: unknown, init?: RequestInit)
   try {
     // The tags are those of the moment of the call, and reading a body takes a moment.
     const endpoint = sender.endpointOf(asked.method, url);
+    const isAbortable = Boolean(init?.signal) || input instanceof Request;
     let request = await preparedOf(asked, url, init?.body, sender);
     for (let followed = 0; ; followed++) {
-      const hop = new Hop(owner, sender, asked.signal);
+      const hop = new Hop(owner, sender, [asked, input], isAbortable);
       const head = await hop.send(request, followed === 0 ? endpoint : undefined);
       const isLeading = isRedirect(head) && head.header("location") !== null;
       if (!isLeading || asked.redirect === "manual") return hop.responseTo(request, followed > 0);
@@ -82,7 +85,7 @@ async function preparedOf(asked: Request, url: URL, given: unknown, sender: Requ
     name === "content-length" || name === "host" || (name === "connection" && value.toLowerCase() !== "close");
   let body: PreparedRequest["body"] = null;
   if (typeof given === "string") body = given;
-  else if (asked.body !== null) body = (await readBody(asked.body, timeoutMs)).bytes;
+  else if (asked.body !== null) body = (await readBody(asked.body, timeoutMs, asked.signal)).bytes;
   return {
     method: asked.method,
     origin: url.origin,
@@ -113,7 +116,9 @@ class Hop implements Caller, FetchListener {
   readonly driver = { send: (request: PreparedRequest, sink: Sink): Call => this.#begin(request, sink) };
   readonly #owner: Owner;
   readonly #sender: RequestSender;
-  readonly #signal: AbortSignal;
+  /** A `Request` passes an abort on to its own signal only until it is collected, so the chain of them is kept here. */
+  readonly #requests: readonly [asked: Request, input: unknown];
+  readonly #isAbortable: boolean;
   readonly #body = new FetchBody();
   readonly #answer = Promise.withResolvers<Exchange>();
   #origin = "";
@@ -122,10 +127,15 @@ class Hop implements Caller, FetchListener {
   #onRecorded: ((exchange: Exchange) => void) | undefined;
   #release: (() => void) | null = null;
 
-  constructor(owner: Owner, sender: RequestSender, signal: AbortSignal) {
+  constructor(owner: Owner, sender: RequestSender, requests: readonly [Request, unknown], isAbortable: boolean) {
     this.#owner = owner;
     this.#sender = sender;
-    this.#signal = signal;
+    this.#requests = requests;
+    this.#isAbortable = isAbortable;
+  }
+
+  get #signal(): AbortSignal {
+    return this.#requests[0].signal;
   }
 
   /** Resolves when the response has begun. It never settles for a VU that has left, which stops its code. */
@@ -150,19 +160,23 @@ class Hop implements Caller, FetchListener {
       statusText: head.statusLine!().split(" ").slice(2).join(" "),
       headers: received.flatMap((name, i) => (i % 2 === 0 ? [[name, received[i + 1]!] as [string, string]] : [])),
     };
-    const onCancel = (isTooLarge: boolean): void =>
-      isTooLarge ? this.#call!.failOverBudget() : this.#call!.cancel(undefined);
+    const onCancel = (isTooLarge: boolean): void => (isTooLarge ? this.#call!.failOverBudget() : this.#call!.cancel());
     const response =
       method === "HEAD" || WITHOUT_BODY.includes(head.status)
         ? new Response(null, init)
-        : this.#body.responseOf(init, head.header("content-encoding") ?? "", onCancel);
+        : this.#body.responseOf(
+            init,
+            head.header("content-encoding") ?? "",
+            onCancel,
+            this.#isAbortable ? () => this.#signal : null,
+          );
     return withFields(response, { url: origin + path, redirected: isRedirected, status: head.status, type: "basic" });
   }
 
   onHead(response: Exchange): void {
     this.#head = response;
-    // A body without a length may be a subscription, which must not keep the iteration from ending.
-    if (response.header("content-length") !== null) this.#release = this.#sender.hold();
+    // A subscription must not keep the iteration from ending.
+    if (!isEndless(response)) this.#release = this.#sender.hold();
     wakeInTurn({ wake: () => this.#answer.resolve(response) });
   }
 
@@ -174,16 +188,16 @@ class Hop implements Caller, FetchListener {
     if (exchange === undefined) return;
     this.#onRecorded?.(exchange);
     const message = this.#head === null ? "fetch failed" : "terminated";
-    this.#end(exchange.error === null ? "complete" : failed(exchange.reason(), codeOf(exchange), message));
+    this.#end(exchange.error === null ? "complete" : { error: failed(exchange.reason(), codeOf(exchange), message) });
   }
 
   onRefused(refusal: Exchange): void {
     this.#owner.onRefused(this.#origin, refusal);
-    this.#end(failed(refusal.reason(), "EACCES"));
+    this.#end({ error: failed(refusal.reason(), "EACCES") });
   }
 
   onInterrupted(): void {
-    this.#end(INTERRUPTED);
+    this.#end({ error: INTERRUPTED });
   }
 
   onCapture(): void {}
@@ -191,8 +205,9 @@ class Hop implements Caller, FetchListener {
   onCutShort(): void {}
 
   readonly #onAbort = (): void => {
-    this.#end(this.#signal.reason);
-    this.#call?.cancel(this.#signal.reason);
+    const { isAwaited } = this.#body;
+    this.#end({ error: this.#signal.reason });
+    this.#call?.cancel(this.#signal.reason, isAwaited);
   };
 
   #begin(request: PreparedRequest, sink: Sink): Call {
@@ -204,7 +219,7 @@ class Hop implements Caller, FetchListener {
     return this.#call!;
   }
 
-  #end(outcome: "complete" | Error): void {
+  #end(outcome: Outcome): void {
     this.#signal.removeEventListener("abort", this.#onAbort);
     this.#body.end(outcome);
     const release = this.#release;
@@ -212,7 +227,7 @@ class Hop implements Caller, FetchListener {
     // An error that comes at once must not let a loop of retries block the thread.
     wakeInTurn({
       wake: () => {
-        if (outcome !== "complete") this.#answer.reject(outcome);
+        if (outcome !== "complete") this.#answer.reject(outcome.error);
         release?.();
       },
     });

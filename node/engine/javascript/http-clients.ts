@@ -5,7 +5,7 @@ import { subscribe } from "node:diagnostics_channel";
 import type { ClientRequest, IncomingMessage } from "node:http";
 import type { ClientHttp2Stream, Http2Session, IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import type { Readable } from "node:stream";
+import { Readable } from "node:stream";
 import { RequestError } from "../../metrics/errors/outcome.ts";
 import { hidden } from "../../net/hidden-fields.ts";
 import { addressOf, authorityOf } from "../../net/hosts.ts";
@@ -78,14 +78,6 @@ function before<Args extends unknown[]>(target: object, name: string, listener: 
   });
 }
 
-/** Sees a body as it arrives. A listener for "data" would take it away from a client that reads later. */
-function watchBody(body: Readable, request: ObservedRequest): void {
-  before(body, "push", (chunk: Buffer | null) => {
-    if (chunk !== null) request.onBody(chunk);
-    else if (!body.destroyed && request.status > 0) request.onComplete();
-  });
-}
-
 function observeHttp(): void {
   on<{ request: ClientRequest }>("http.client.request.created", ({ request: sent }) => {
     // As in k6, the handshake of a WebSocket is no request.
@@ -110,7 +102,7 @@ function observeHttp(): void {
     if (request === undefined) return;
     const { socket } = response;
     request.onHead("HTTP/1.1", response.statusCode!, response.rawHeaders);
-    watchBody(response, request);
+    request.watch(response, true);
     before(response, "destroy", (reason) => (socket.destroyed ? request.onClosed() : request.onCancelled(reason)));
   });
 }
@@ -130,7 +122,7 @@ function observeHttp2(): void {
     const onReady = (): void => request.onSocket(socket as Socket);
     if (stream.pending) stream.once("ready", onReady);
     else onReady();
-    watchBody(stream, request);
+    request.watch(stream, true);
     stream.once("finish", () => request.onWritten());
     before(stream, "_destroy", (error: Error | null) => {
       const isOpen = stream.session?.destroyed === false && !(socket as Socket).destroyed;
@@ -182,13 +174,22 @@ function observeUndici(): void {
     request?.onSocket(socket);
   });
   onEach("request:bodySent", (request) => request.onWritten());
-  onEach("request:headers", (request, { response: { statusCode, headers } }) => {
-    if (statusCode >= 200) request.onHead(protocols.get(request) ?? "HTTP/1.1", statusCode, listOf(headers));
+  onEach("request:headers", (request, { request: sent, response: { statusCode, headers } }) => {
+    if (statusCode < 200) return;
+    request.onHead(protocols.get(request) ?? "HTTP/1.1", statusCode, listOf(headers));
+    // The handler makes its stream after this message.
+    process.nextTick(() => {
+      const { res, body } = Object(hidden(sent, "handler"));
+      const stream: unknown = res ?? body;
+      if (request.endMs === 0 && stream instanceof Readable) request.watch(stream, false);
+    });
   });
   onEach("request:bodyChunkReceived", (request, { chunk }) => request.onBody(chunk));
   onEach("request:trailers", (request) => request.onComplete());
   onEach("request:error", (request, { error }) => {
-    const isCancelled = /^(?:Abort|Timeout)Error$/.test(Object(error).name);
+    const { name, code } = Object(error);
+    // A signal may have any reason, whereas the errors of a connection or of a parser have a code.
+    const isCancelled = /^(?:Abort|Timeout)Error$/.test(name) || (code === undefined && name !== "HTTPParserError");
     return isCancelled ? request.onCancelled(error) : request.onError(error);
   });
 }

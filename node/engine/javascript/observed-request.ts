@@ -2,6 +2,7 @@
 // but its driver sends nothing, and only reports what that client does. Its times are those at which the thread read.
 
 import type { Socket } from "node:net";
+import type { Readable } from "node:stream";
 import { closedDuring, type ErrorDetail } from "../../metrics/errors/error-details.ts";
 import { errorOf, RequestError } from "../../metrics/errors/outcome.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
@@ -10,7 +11,9 @@ import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../protoco
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "../../protocols/http/response-text.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Caller } from "../session/call.ts";
-import { cancellationOf, isEndless } from "./open-responses.ts";
+import { ObservedBody } from "./observed-body.ts";
+import { cancellationOf, Delivery, isEndless } from "./open-responses.ts";
+import type { RequestSender } from "./owners.ts";
 import { currentOwner, linkOf } from "./sockets.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -33,12 +36,16 @@ export class ObservedRequest implements Caller, Call, Exchange {
   bytesSent = 0;
   bytesReceived = 0;
   bodyBytes = 0;
+  readonly #delivery = new Delivery();
+  #sender: RequestSender | null = null;
+  /** Null if the client shows no stream, as undici does to a handler of the package's own. */
+  #stream: ObservedBody | null = null;
+  #hasReturned = false;
+  #release: (() => void) | null = null;
   #sink: Sink | null = null;
   #onRecorded: ((exchange: Exchange) => void) | undefined;
   #socket: Socket | null = null;
   #assignedMs = 0;
-  /** When the latest piece of the body was read. */
-  #readMs = 0;
   #statusLine = "";
   #headers: readonly string[] = [];
   #start: Buffer = NO_BODY;
@@ -61,7 +68,7 @@ export class ObservedRequest implements Caller, Call, Exchange {
     // Its socket waits for the lease too, and that wait is no part of the request.
     owner.connections!.whenAllowed(() => {
       if (this.endMs > 0) return;
-      const sender = owner.sender()!;
+      const sender = (this.#sender = owner.sender()!);
       const { operation, onRecorded } = sender.endpointOf(method, url);
       this.#onRecorded = onRecorded;
       sender.session.send(operation, request, this, monotonicMs());
@@ -77,7 +84,8 @@ export class ObservedRequest implements Caller, Call, Exchange {
   }
 
   get #mayBeUnread(): boolean {
-    return this.bodyBytes >= MIN_BUFFERED_BYTES && !this.isStream;
+    if (this.bodyBytes < MIN_BUFFERED_BYTES || this.isStream) return false;
+    return this.#stream === null || !(this.#hasReturned || this.#stream.isAwaited);
   }
 
   send(_request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
@@ -90,13 +98,8 @@ export class ObservedRequest implements Caller, Call, Exchange {
   /** The client goes on, because a package may need the answer for its other VUs. */
   abort(): Exchange {
     this.#sink = null;
-    this.#end(null, this.#mayBeUnread ? this.#readMs : undefined);
+    this.#end(null);
     return this;
-  }
-
-  /** A test that only wants the status never lets a large body end. */
-  onIterationEnd(): void {
-    if (this.#mayBeUnread) this.#end(null, this.#readMs);
   }
 
   onDone(_endMs: number, exchange?: Exchange): void {
@@ -123,13 +126,26 @@ export class ObservedRequest implements Caller, Call, Exchange {
     this.status = status;
     this.#statusLine = `${protocol} ${status}`;
     this.#headers = headers;
+    this.#delivery.begin();
+    if (this.#sink !== null && !this.isStream) this.#release = this.#sender!.hold(() => this.#onReturned());
     // A proxy's agent may supply a socket that is none of Node's.
     if (linkOf(this.#socket) !== undefined) this.peer = peerOf(this.#socket!, "getCipher" in this.#socket!, protocol);
   }
 
+  /** The client will read the body from this stream. With `reports`, the stream also tells what arrives. */
+  watch(stream: Readable, reports: boolean): void {
+    this.#stream = new ObservedBody(stream, (chunk) => {
+      if (!reports) return;
+      if (chunk !== null) this.onBody(chunk);
+      else if (!stream.destroyed && this.status > 0) this.onComplete();
+    });
+    if (this.#hasReturned) this.#stream.readAhead();
+  }
+
   onBody(chunk: Buffer): void {
     this.bodyBytes += chunk.length;
-    this.#readMs = monotonicMs();
+    this.#delivery.begin();
+    this.#releaseIfStuck();
     if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
   }
 
@@ -148,7 +164,8 @@ export class ObservedRequest implements Caller, Call, Exchange {
   }
 
   onCancelled(reason: unknown): void {
-    this.#end(cancellationOf(this, reason));
+    const wasWaiting = !this.#delivery.isUnderWay && (this.#stream?.isAwaited ?? true);
+    this.#end(cancellationOf(this, reason, wasWaiting));
   }
 
   reason(): string {
@@ -176,15 +193,28 @@ export class ObservedRequest implements Caller, Call, Exchange {
     return values.length === 0 ? null : values.join(", ");
   }
 
-  #end(error: ErrorDetail | null, endMs = monotonicMs()): void {
+  /** A test that only wants the status would never let a large body end. */
+  #onReturned(): void {
+    this.#hasReturned = true;
+    this.#stream?.readAhead();
+    this.#releaseIfStuck();
+  }
+
+  /** Without a stream, nothing can make a client go on that has stopped reading, so the iteration must not wait for it. */
+  #releaseIfStuck(): void {
+    if (this.#hasReturned && this.#mayBeUnread) this.#release?.();
+  }
+
+  #end(error: ErrorDetail | null): void {
     if (this.endMs > 0) return;
-    this.endMs = endMs;
+    this.endMs = monotonicMs();
     this.error = error?.kind ?? null;
     this.errorCode = error?.errorCode;
     this.#reason = error?.reason ?? null;
     this.#setPhases();
     if (this.#socket !== null) this.#takeBytes(this.#socket);
     this.#sink?.onSettled(this);
+    this.#release?.();
   }
 
   /** Returns when the request had an open connection, or 0 if it never had one. */

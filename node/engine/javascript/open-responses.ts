@@ -3,7 +3,9 @@
 import { errorDetail, type ErrorDetail } from "../../metrics/errors/error-details.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
 
-const STREAM_TYPES = /event-stream|ndjson|jsonl|json-seq|stream\+json|x-mixed-replace/i;
+const STREAM_TYPES =
+  /event-?stream|ndjson|jsonl|json-seq|stream\+json|x-mixed-replace|application\/(?:connect\+|grpc-web)|stream=watch/i;
+const TIMEOUT_CODES = /TIMEOUT|TIMEDOUT|ECONNABORTED/;
 
 const GIVEN_UP = errorDetail("timeout", "the client gave up waiting for the response");
 const GIVEN_UP_READING = errorDetail("timeout", "the client gave up reading the response");
@@ -16,11 +18,40 @@ export function isEndless(response: Pick<Exchange, "header">): boolean {
 /**
  * Returns the error of a request that its client has cancelled, or null if it counts as answered.
  *
- * Clients implement their timeouts by cancelling, so that is a timeout before the response begins. Otherwise a target that
- * hangs would pass every threshold. After that, a plain abort says that the client does not need the rest.
+ * Clients implement their timeouts by cancelling, so that is a timeout while they wait for the response or for its body.
+ * Otherwise a target that hangs would pass every threshold. But one always waits for a stream of events, and must cancel it.
  */
-export function cancellationOf({ status }: Pick<Exchange, "status">, reason: unknown): ErrorDetail | null {
-  if (status === 0) return GIVEN_UP;
-  const { name = "AbortError" } = Object(Object(reason).cause ?? reason);
-  return name === "AbortError" ? null : GIVEN_UP_READING;
+export function cancellationOf(
+  response: Pick<Exchange, "status" | "header">,
+  reason: unknown,
+  wasWaiting: boolean,
+): ErrorDetail | null {
+  if (response.status === 0) return GIVEN_UP;
+  const { name, code } = Object(Object(reason).cause ?? reason);
+  const isTimeout = name === "TimeoutError" || TIMEOUT_CODES.test(String(code));
+  return isTimeout || (wasWaiting && !isEndless(response)) ? GIVEN_UP_READING : null;
+}
+
+let turn = 0;
+let isEndDue = false;
+
+/** Ends the present turn. That happens by itself once the thread has read its sockets. */
+export function endTurn(): void {
+  turn++;
+  isEndDue = false;
+}
+
+/** Tells whether code runs in reaction to a piece of a response. A client that cancels then has seen enough. */
+export class Delivery {
+  #turn = -1;
+
+  get isUnderWay(): boolean {
+    return this.#turn === turn;
+  }
+
+  begin(): void {
+    this.#turn = turn;
+    if (!isEndDue) setImmediate(endTurn);
+    isEndDue = true;
+  }
 }

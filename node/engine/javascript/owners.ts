@@ -15,7 +15,7 @@ export interface Owner {
   /** What packages see as `process.env`, if the VU has variables of its own. */
   readonly variables?: Record<string, string | undefined>;
   /** Set if the VU has globals and copies of packages of its own. */
-  readonly packages?: { readonly globals: OwnGlobals } | null;
+  readonly packages?: { readonly globals: OwnGlobals; readonly dispatcher: unknown } | null;
   /** Returns null while the init code runs. */
   sender(): RequestSender | null;
   /** Called when code throws and nothing catches the error. */

@@ -2,12 +2,14 @@
 // modules, so this patches the prototypes that all of them end in.
 
 import dgram from "node:dgram";
+import { errorMonitor } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { isIP, type LookupFunction, Server, Socket } from "node:net";
 import { type Duplex, PassThrough } from "node:stream";
 import { hidden } from "../../net/hidden-fields.ts";
 import { type Address, authorityOf } from "../../net/hosts.ts";
 import { OF_DRIVER } from "../../net/socket.ts";
+import { deliverByFrame, type StreamHandle } from "./http2-frames.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, linkOf, PackageSocket } from "./sockets.ts";
 
@@ -80,7 +82,12 @@ function hookHttp2(): void {
       if (link === undefined || socket instanceof Wrapper) return consume.call(this, handle);
       // The session gets the errors from the socket itself.
       const wrapper = new Wrapper(socket).on("error", () => {});
-      return consume.call(this, Reflect.get(wrapper, "_handle"));
+      const wrapped = Reflect.get(wrapper, "_handle") as StreamHandle;
+      link.socket.on(
+        errorMonitor,
+        deliverByFrame(wrapped, () => !wrapper.destroyed),
+      );
+      return consume.call(this, wrapped);
     };
   });
   session.destroy();

@@ -31,24 +31,33 @@ export function typeOfForm(body: Loose): string | null {
   return typeof body["getBoundary"] === "function" ? `multipart/form-data; boundary=${body["getBoundary"]()}` : null;
 }
 
-/** Rejects if the stream fails, is too large or has not ended in time. */
-export async function readBody(body: Loose, timeoutMs: number): Promise<ReadBody> {
+/** Rejects if the stream fails, is too large or has not ended in time, or if the signal fires. */
+export async function readBody(body: Loose, timeoutMs: number, signal?: AbortSignal): Promise<ReadBody> {
   const { promise: expired, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(() => reject(timedOut()), timeoutMs);
-  return Promise.race([read(body, performance.now() + timeoutMs), expired]).finally(() => clearTimeout(timer));
+  const onAbort = (): void => reject(signal!.reason);
+  signal?.addEventListener("abort", onAbort);
+  try {
+    signal?.throwIfAborted();
+    return await Promise.race([read(body, performance.now() + timeoutMs, signal), expired]);
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", onAbort);
+  }
 }
 
 function timedOut(): Error {
   return Object.assign(new Error("it has not ended within the timeout"), { code: "ETIMEDOUT" });
 }
 
-async function read(body: Loose, untilMs: number): Promise<ReadBody> {
+async function read(body: Loose, untilMs: number, signal?: AbortSignal): Promise<ReadBody> {
   if (typeof body["append"] === "function" && typeof body["entries"] === "function") return encoded(body as FormData);
   if (body["readable"] === false) throw new Error("its stream has already been read; make one for each request");
   const source = "pipe" in body ? { [Symbol.asyncIterator]: () => chunksOf(body as Stream) } : body;
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
   for await (const chunk of source as AsyncIterable<string | Uint8Array>) {
+    signal?.throwIfAborted();
     chunks.push(Buffer.from(chunk));
     sizeBytes += chunks.at(-1)!.length;
     if (sizeBytes > MAX_BODY_BYTES) throw new Error(`it has more than ${MAX_BODY_BYTES / 2 ** 20} MiB`);

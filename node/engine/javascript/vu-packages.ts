@@ -17,12 +17,17 @@ export interface CopySource {
   loading(load: () => unknown): unknown;
 }
 
+/** undici's `setGlobalDispatcher` keeps its argument in this global, and Node's `fetch` sends through that. */
+const DISPATCHER = Symbol.for("undici.globalDispatcher.2");
+
 export class VuPackages {
   readonly globals: VuGlobals;
   readonly #source: CopySource;
   readonly #keys: readonly string[];
   #modules: VuModules | undefined;
   #loaders: Loaders | undefined;
+  /** undici sets a dispatcher when it is loaded, which does what our `fetch` does. */
+  #usualDispatcher: unknown;
 
   /** `ofScript` is the script's global object, and `keys` are the packages of which the VU has copies. */
   constructor(source: CopySource, ofScript: Record<string, unknown>, keys: readonly string[]) {
@@ -35,12 +40,20 @@ export class VuPackages {
     return (this.#modules ??= new VuModules(this.#source.modules));
   }
 
+  /** The dispatcher that the VU has set for all of its requests, if any. */
+  get dispatcher(): unknown {
+    const dispatcher = this.globals.get(DISPATCHER);
+    return dispatcher === this.#usualDispatcher ? undefined : dispatcher;
+  }
+
   /** Returns the exports of a package or of one of Node's modules. The VU must be the current owner. */
   load(key: string): unknown {
     if (isModuleKey(key)) return this.modules.require(key.slice("npm:".length));
     if (!this.#keys.includes(key)) return this.#source.load(key);
     const require = (name: string): unknown => (isPackageKey(name) ? this.load(name) : this.modules.require(name));
     this.#loaders ??= this.#source.copy(require, this.globals.viewWith(this.modules.globals));
-    return this.#source.loading(this.#loaders[key]!);
+    const exports = this.#source.loading(this.#loaders[key]!);
+    this.#usualDispatcher ??= this.globals.get(DISPATCHER);
+    return exports;
   }
 }

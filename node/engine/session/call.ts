@@ -21,7 +21,6 @@ import type { Operation } from "./operation.ts";
 export interface Caller {
   /** Takes the place of the operation's driver for a request of `fetch` or of a package, which may outlast its iteration. */
   readonly driver?: Pick<Driver, "send">;
-  onIterationEnd?(): void;
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
   /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
@@ -174,8 +173,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     else if (isOpenStream) {
       this.#delays.onOpenStream(exchange);
       operation.recordOpenStream(exchange);
-    } else if (this.#caller!.driver !== undefined && exchange?.status) {
-      // The test has had this status, and may never have wanted the rest.
+    } else if (this.#caller!.driver !== undefined && exchange?.status && call!.isStream === true) {
+      // This stream of events has another status than 200, and is judged by that.
       this.#record(exchange);
       this.#caller!.onDone(nowMs, exchange);
     } else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);

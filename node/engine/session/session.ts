@@ -138,7 +138,6 @@ export class Session implements CallOwner {
   /** Counts the iteration as completed. All of its calls must have ended, except the requests of packages. */
   complete(endMs: number): void {
     pulse();
-    for (let i = 0; i < this.#calls.length; i++) this.#calls[i]!.caller?.onIterationEnd?.();
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }

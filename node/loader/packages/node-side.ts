@@ -15,7 +15,7 @@ import {
   REFUSED_MODULES,
 } from "../../engine/javascript/package-bundle.ts";
 import type { Builder } from "../cache/inputs.ts";
-import { AS_NODE, opensSockets, sendsHttp, skippingMissing, type Survey, survey } from "./survey.ts";
+import { AS_NODE, opensSockets, sendsHttp, skippingMissing, type Survey, survey, surveyOfImport } from "./survey.ts";
 
 /** Packages load their native addons through these. */
 const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp)$/;
@@ -113,17 +113,22 @@ export class NodeSide {
     return `npm:${name}`;
   }
 
-  /** Returns the key of a package that needs Node. Returns null if it stays with the script, or is not installed. */
-  async addPackage(specifier: string, importer: string, resolveDir: string): Promise<string | null> {
+  /**
+   * Returns the key of a package that needs Node. Returns null if it stays with the script, or is not installed. With
+   * `isImport`, a copy is of the package's build for `import`, which is the one that other ES modules get.
+   */
+  async addPackage(specifier: string, importer: string, resolveDir: string, isImport = false): Promise<string | null> {
     if (this.stays(importer) && !this.#isShared(specifier)) return null;
-    return this.#keys.getOrInsertComputed(`${resolveDir}\0${specifier}`, () => this.#decide(specifier, resolveDir));
+    return this.#keys.getOrInsertComputed(`${resolveDir}\0${specifier}\0${isImport}`, () =>
+      this.#decide(specifier, resolveDir, isImport),
+    );
   }
 
   #isShared(specifier: string): boolean {
     return this.#rules.shared?.includes(packageNamed(specifier)) === true && !isBuiltin(specifier);
   }
 
-  async #decide(specifier: string, resolveDir: string): Promise<string | null> {
+  async #decide(specifier: string, resolveDir: string, isImport: boolean): Promise<string | null> {
     const { builder, options, skipped = [], fetchClients, works } = this.#rules;
     const surveyWith = (given: BuildOptions, others: readonly string[] = []): Promise<Survey | null> =>
       survey(builder, specifier, resolveDir, given, [...skipped, ...others]);
@@ -147,9 +152,13 @@ export class NodeSide {
       for (const file of [...forNode.files, ...bundled.files]) this.#staying.add(file);
       return null;
     }
+    const mayDiffer = isImport && !isShipped && !isShared;
+    const { entry, files: loaded } =
+      (mayDiffer && (await surveyOfImport(builder, specifier, resolveDir, forNode))) || forNode;
+    for (const file of loaded) files.add(file);
     // The test may import the very file that an extension uses, and must then get a copy all the same.
-    const key = `npm:${isShipped ? "built-in:" : ""}${relative(this.#folder, forNode.entry).replaceAll(sep, "/")}`;
-    this.#entries.set(key, { name: specifier, path: forNode.entry });
+    const key = `npm:${isShipped ? "built-in:" : ""}${relative(this.#folder, entry).replaceAll(sep, "/")}`;
+    this.#entries.set(key, { name: specifier, path: entry });
     if (isShipped || isShared) this.#sharedKeys.add(key);
     this.#sendsHttp ||= sendsHttp(forNode);
     return key;

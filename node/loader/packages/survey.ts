@@ -16,6 +16,7 @@ export const AS_NODE = {
 export interface Survey {
   /** The file that the import stands for. */
   readonly entry: string;
+  readonly isRequirable: boolean;
   /** The absolute paths of all files that it loads. */
   readonly files: readonly string[];
   /** The modules of Node that those files load, without `node:`. */
@@ -90,6 +91,7 @@ export async function survey(
   const { text } = result.outputFiles![0]!;
   return {
     entry: resolve(folder, start!.imports[0]!.path),
+    isRequirable: start!.imports[0]!.kind === "require-call",
     files: paths.map((path) => resolve(folder, path)),
     modules: new Set(builtIn.map(({ path }) => path.replace(/^node:/, ""))),
     importsModule: builtIn.some(({ kind }) => kind === "import-statement"),
@@ -97,6 +99,34 @@ export async function survey(
     needsBrowser: NETWORK_MODULES.some((each) => paths.includes(`(disabled):${each}`)) || BROWSER_NETWORK.test(text),
     usesFetch: text.includes(GLOBAL_FETCH) || DESTRUCTURED_FETCH.test(text),
   };
+}
+
+/**
+ * Surveys the file that Node gives to an import statement, where `required` is of the one for `require`. Returns null if they
+ * are the same, or if that file cannot be required, as with a top-level `await`.
+ */
+export async function surveyOfImport(
+  builder: Builder,
+  specifier: string,
+  folder: string,
+  required: Survey,
+): Promise<Survey | null> {
+  const empty: Plugin = { name: "empty", setup: (plugin) => plugin.onLoad({ filter: /^/ }, () => ({ contents: "" })) };
+  const stdin = { contents: `import ${JSON.stringify(specifier)}`, resolveDir: folder };
+  const options = {
+    ...AS_NODE,
+    stdin,
+    absWorkingDir: folder,
+    bundle: true,
+    write: false,
+    metafile: true,
+    plugins: [empty],
+  };
+  const result = await builder.build({ ...options, logLevel: "silent" }).catch(() => null);
+  const path = result?.metafile?.inputs["<stdin>"]?.imports[0]?.path;
+  if (path === undefined || resolve(folder, path) === required.entry) return null;
+  const found = await survey(builder, resolve(folder, path), folder, AS_NODE);
+  return found?.isRequirable === true ? found : null;
 }
 
 /** Leaves Node's modules as imports, also in a build for another platform, unless a package stands in for them. */

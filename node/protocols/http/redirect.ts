@@ -13,6 +13,7 @@ const BODY_HEADERS: ReadonlySet<string> = new Set([
   "content-length",
   "content-encoding",
   "content-language",
+  "content-location",
 ]);
 /** These headers are meant for one origin, so they are dropped when a redirect leads to another. */
 const ORIGIN_HEADERS: ReadonlySet<string> = new Set(["authorization", "cookie", "host", "proxy-authorization"]);

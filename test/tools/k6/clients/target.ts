@@ -66,7 +66,7 @@ export async function startTarget() {
     const { pathname, searchParams } = new URL(request.url, "http://target");
     const entry = { kind: pathname.slice(1), ...Object.fromEntries(searchParams), isOpen: true };
     const others = () => log.filter((each) => each !== entry && each.user === entry.user);
-    entry.overlaps = others().some(({ program, isOpen }) => isOpen && program !== entry.program);
+    for (const other of others()) other.overlaps ||= other.isOpen && other.program !== entry.program;
     entry.logins = LOGINS.map((name) => request.headers[name] ?? "");
     response.on("close", () => (entry.isOpen = false)).on("error", () => {});
     entry.sent = `${request.method} ${Buffer.concat(await request.toArray().catch(() => []))}`;

@@ -176,7 +176,9 @@ export class Imports implements Plugin {
       return { path: root === undefined ? file : join(root, file) };
     }
     if (namespace === "file" && isBare(path) && !path.startsWith("node:")) {
-      const key = isBuiltin(path) ? null : await this.nodeSide.addPackage(path, args.importer, resolveDir);
+      const key = isBuiltin(path)
+        ? null
+        : await this.nodeSide.addPackage(path, args.importer, resolveDir, kind === "import-statement");
       if (key !== null) return this.#external(key);
     }
     if (namespace === "file" && !path.startsWith("node:")) {

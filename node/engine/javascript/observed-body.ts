@@ -1,0 +1,48 @@
+// Watches the stream from which a package's client reads a response body, without taking anything away from it.
+
+import type { Readable } from "node:stream";
+import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { threadBudget } from "../../budget/thread-budget.ts";
+
+export class ObservedBody {
+  readonly #stream: Readable;
+  #hasAskedInVain = false;
+  #readsAhead = false;
+  #isDiscarded = false;
+
+  /** `onPush` gets each piece as it arrives, and null at the end. A listener for "data" would start the stream. */
+  constructor(stream: Readable, onPush: (chunk: Buffer | null) => void) {
+    const { push, read } = stream;
+    this.#stream = stream;
+    stream.read = (size) => {
+      const chunk = read.call(stream, size);
+      // Streams themselves read 0 bytes, to fill their buffers.
+      if (size !== 0) this.#hasAskedInVain = chunk === null;
+      return chunk;
+    };
+    stream.push = (chunk: Buffer | null, encoding) => {
+      this.#hasAskedInVain = false;
+      onPush(chunk);
+      this.#isDiscarded ||= this.#readsAhead && chunk !== null && isFull(stream);
+      if (!this.#isDiscarded) return push.call(stream, chunk, encoding) || this.#readsAhead;
+      // Whoever reads it after all must not take a part for the whole.
+      if (chunk === null) setImmediate(() => stream.on("error", () => {}).destroy());
+      return true;
+    };
+  }
+
+  /** True if the client has read all that has come, and wants more. */
+  get isAwaited(): boolean {
+    return this.#stream.readableFlowing === true || this.#hasAskedInVain;
+  }
+
+  /** Lets the body arrive although nobody may read it. One that is too large to keep is discarded. */
+  readAhead(): void {
+    this.#readsAhead = true;
+    if (!this.#stream.destroyed) this.#stream._read(this.#stream.readableHighWaterMark);
+  }
+}
+
+function isFull({ readableLength, readableHighWaterMark }: Readable): boolean {
+  return readableLength > Math.max(readableHighWaterMark, threadBudget.unreadBytesWithin(MAX_KEPT_BODY_BYTES));
+}
