@@ -38,6 +38,9 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   scripts     Compare a script with real k6 in the memory of 10,000 VUs, in requests per CPU-second with
               --out json, and in the cost of a large bundle and of a streamed CSV file.
               --only memory,out,bundle,csv
+  packages [DIR]  Measure the memory and CPU time of 1,000 VUs with axios and with mongodb, copied and shared, and compare
+              a shared package and a script without any with the last release or DIR. It installs both from npm.
+              --only axios,mongodb,requests,plain  --rounds 3
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
   latency     Compare what loadswarm, k6, Locust, Artillery and JMeter add to a target's own percentiles.
@@ -94,6 +97,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   grpc: () => import("./protocols/grpc.ts"),
   tokens: () => import("./protocols/tokens.ts"),
   following: () => import("./following.ts"),
+  packages: () => import("./packages.ts"),
   gate: () => import("./gate.ts"),
   console: () => import("./console.ts"),
   locust: () => import("./locust/compare.ts"),

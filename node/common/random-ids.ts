@@ -68,7 +68,12 @@ function replaceIds(
   for (const { parts } of place) {
     const part = stemOf(parts[depth]);
     const isId = part.length === ids[0]!.length && requests.has(part) && !isFrequent(requests.get(part)!, typical);
-    // A thread has put further values of this place behind the `*`.
-    if (isId || part === ANY_SEGMENT) parts[depth] = ID + parts[depth]!.slice(part.length);
+    if (isId) parts[depth] = ID + parts[depth]!.slice(part.length);
+  }
+  // A thread has put further values behind a `*`, without their extensions and keys. So those must be the same for all.
+  for (const paths of Map.groupBy(place, ({ parts }) => parts.length === depth + 1).values()) {
+    const [only, other] = new Set(paths.map(({ parts }) => parts[depth]!).filter((part) => part.startsWith(ID)));
+    if (only === undefined || other !== undefined) continue;
+    for (const { parts } of paths) if (parts[depth] === ANY_SEGMENT) parts[depth] = only;
   }
 }

@@ -7,13 +7,18 @@ import { threadBudget } from "../../budget/thread-budget.ts";
 export class ObservedBody {
   readonly #stream: Readable;
   #hasAskedInVain = false;
+  #isIterated = false;
   #readsAhead = false;
   #isDiscarded = false;
 
   /** `onPush` gets each piece as it arrives, and null at the end. A listener for "data" would start the stream. */
   constructor(stream: Readable, onPush: (chunk: Buffer | null) => void) {
-    const { push, read } = stream;
+    const { push, read, [Symbol.asyncIterator]: iterate } = stream;
     this.#stream = stream;
+    stream[Symbol.asyncIterator] = () => {
+      this.#isIterated = true;
+      return iterate.call(stream);
+    };
     stream.read = (size) => {
       const chunk = read.call(stream, size);
       // Streams themselves read 0 bytes, to fill their buffers.
@@ -25,7 +30,7 @@ export class ObservedBody {
       onPush(chunk);
       this.#isDiscarded ||= this.#readsAhead && chunk !== null && isFull(stream);
       if (!this.#isDiscarded) return push.call(stream, chunk, encoding) || this.#readsAhead;
-      // Whoever reads it after all must not take a part for the whole.
+      // A client that reads it after all must not take a part for the whole.
       if (chunk === null) setImmediate(() => stream.on("error", () => {}).destroy());
       return true;
     };
@@ -33,7 +38,10 @@ export class ObservedBody {
 
   /** True if the client has read all that has come, and wants more. */
   get isAwaited(): boolean {
-    return this.#stream.readableFlowing === true || this.#hasAskedInVain;
+    const stream = this.#stream;
+    // A loop listens all the time, also while it works on a piece.
+    const listens = !this.#isIterated && stream.listenerCount("readable") > 0 && stream.readableLength === 0;
+    return stream.readableFlowing === true || this.#hasAskedInVain || listens;
   }
 
   /** Lets the body arrive although nobody may read it. One that is too large to keep is discarded. */

@@ -71,6 +71,9 @@ export class Packages implements Owner, SocketSite, CopySource {
   readonly #variables: SharedVariables;
   readonly #code: PackageCode;
   #loaders: Loaders | undefined;
+  /** The exports of the packages that cannot be loaded again, and the sockets and timers that they made while loading. */
+  readonly #onlyCopies = new Map<string, unknown>();
+  #ofOnlyCopies: Connections | null = null;
   #isMeasuring = false;
   /** Maps each origin to the handle of its counter of writes outside `measure`. */
   readonly #uncounted = new Map<string, number>();
@@ -111,6 +114,7 @@ export class Packages implements Owner, SocketSite, CopySource {
 
   /** Returns the exports of a shared package, and loads it if this is the first use. */
   load(key: string): unknown {
+    if (this.#onlyCopies.has(key)) return this.#onlyCopies.get(key);
     const require = (name: string): unknown =>
       isPackageKey(name) ? this.#loaders![name]!() : this.modules.require(name);
     const loaders = (this.#loaders ??= this.#code.shared({ ...this.modules.globals, ...this.#givenWith(require) }));
@@ -156,6 +160,7 @@ export class Packages implements Owner, SocketSite, CopySource {
     this.#sender = this.#senders.getOrInsertComputed(scope, senderOf);
     this.network ??= destinationRulesOf(scope.plan);
     this.connections.activate(scope.context.gate);
+    this.#ofOnlyCopies?.activate(scope.context.gate);
   }
 
   sender(): RequestSender | null {
@@ -166,6 +171,7 @@ export class Packages implements Owner, SocketSite, CopySource {
   close(): void {
     for (const { session } of this.#senders.values()) session.abortCalls();
     this.connections.close();
+    this.#ofOnlyCopies?.close();
   }
 
   onConnect(): void {
@@ -237,19 +243,24 @@ export class Packages implements Owner, SocketSite, CopySource {
       const owner = { ...IDLE, connections: new Connections(), variables: { ...this.#variables.env }, packages };
       const loads = (key: string): boolean =>
         orElse(() => owners.run(owner, () => [packages.load(key)]), null) !== null;
-      return { owner, loads };
+      return { owner, packages, loads };
     });
     this.#isMeasuring = true;
     const loadable = keys.filter(first!.loads);
     let beforeBytes = liveBytes();
     for (const key of keys) {
-      if (!second!.loads(key) && loadable.includes(key)) this.sharing.share(key, "second_load");
+      if (!second!.loads(key) && loadable.includes(key)) {
+        this.sharing.share(key, "second_load");
+        this.#onlyCopies.set(key, first!.packages.load(key));
+      }
       const afterBytes = liveBytes();
       this.sharing.setSize(key, afterBytes - beforeBytes);
       beforeBytes = afterBytes;
     }
     this.#isMeasuring = false;
-    for (const { owner } of [first!, second!]) owner.connections.close();
+    second!.owner.connections.close();
+    if (this.#onlyCopies.size === 0) first!.owner.connections.close();
+    else this.#ofOnlyCopies = first!.owner.connections;
   }
 
   #recordShared(series: Recorder): void {

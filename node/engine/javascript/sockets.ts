@@ -113,9 +113,11 @@ export class PackageSocket implements Link, ByteCounter {
   /** Gives the socket to the VU whose code is running. */
   constructor(socket: EventEmitter, close: () => void) {
     this.socket = socket;
-    this.close = close;
+    const owner = currentOwner();
+    // A client may connect again when its socket closes, which must fail as that of a VU that has left.
+    this.close = () => owners.run(owner, close);
     Reflect.set(socket, LINK, this);
-    currentOwner().connections!.add(this);
+    owner.connections!.add(this);
     socket.once("close", () => this.users.forEach((user) => user.delete(this)));
   }
 

@@ -92,7 +92,9 @@ export async function inspectScript(
     const first = new Vu(script, 1, BUILTINS);
     first.isMuted = true;
     await outcomeOf((listener) => first.init(listener));
+    first.connections?.close();
   }
+  vu.connections?.close();
   return inspection;
 }
 

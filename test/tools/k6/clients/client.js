@@ -88,6 +88,9 @@ const ACTIONS = {
   async leave(send) {
     for await (const chunk of (await send()).chunks) return chunk.length > 0;
   },
+  async "leave-later"(send) {
+    for await (const chunk of (await send()).chunks) return await pause(20).then(() => chunk.length > 0);
+  },
   async "abort-at-chunk"(send, controller) {
     for await (const chunk of (await send()).chunks) if (chunk.length > 0) controller.abort();
   },

@@ -22,6 +22,7 @@ const USES = [
   ["ignore", ["whole", "slow", "cut"], ["http2"]],
   ["retry", ["busy", "cut"], CLIENTS],
   ["leave", ["endless", "events", "stalled"], CLIENTS],
+  ["leave-later", ["endless", "events", "stalled"], ["fetch", "undici", "http2"]],
   ["abort-at-chunk", ["endless", "events"], CLIENTS],
   ["abort-then-read", ["whole"], ["fetch"]],
   ["give-up", ["stalled", "endless", "events"], CLIENTS],

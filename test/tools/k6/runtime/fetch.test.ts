@@ -34,6 +34,7 @@ const ROUTES = {
     more();
   },
   hang() {},
+  huge: (_, response) => response.end(Buffer.alloc(40 * 2 ** 20)),
   large: (_, response) => response.writeHead(500).end(Buffer.alloc(2 ** 20)),
   odd: (_, response) => response.writeHead(999, { "content-encoding": "X-GZIP" }).end(gzipSync("odd").subarray(0, -8)),
   busy: (_, response) => response.writeHead(503).write("more to come"),
@@ -138,11 +139,37 @@ describe("fetch", () => {
     assert.deepEqual(kinds.sort(), ["/cut reset", "/endless generator", "/half timeout", "/hang timeout"]);
   });
 
-  it("reads what Node's own reads, and counts an open response by its status", async () => {
+  it("reads what Node's own reads", async () => {
     using run = await iterated(`const odd = await fetch(BASE + "/odd");
-      console.log(odd.status, await odd.text(), (await fetch(BASE + "/busy")).status);`);
-    run.runner.close();
-    assert.deepEqual([run.logs, run.counts()], [["999 odd 503"], ["/busy 503 false 1", "/odd 999 false 1"]]);
+      console.log(odd.status, await odd.text());
+      const reader = (await fetch(BASE + "/zipped")).body.getReader({ mode: "byob" });
+      console.log((await reader.read(new Uint8Array(3))).value.join());`);
+    assert.deepEqual(
+      [run.logs, run.counts()],
+      [
+        ["999 odd", "97,97,97"],
+        ["/odd 999 false 1", "/zipped 200 true 1"],
+      ],
+    );
+  });
+
+  it("waits for a body that nobody reads, which is unanswered if the iteration is interrupted", async () => {
+    using run = await start('export default async () => console.log((await fetch(BASE + "/busy")).status);');
+    const { iteration, ended } = run.start();
+    await until("the headers have come", () => run.logs.length === 1);
+    assert.equal(await Promise.race([ended, sleep(100, "waits")]), "waits");
+    iteration.interrupt();
+    assert.deepEqual(
+      run.rows("http_reqs").map(({ count, unanswered }) => [count, unanswered]),
+      [[0, 1]],
+    );
+  });
+
+  it("is aborted while it reads the body of its request", async () => {
+    using run =
+      await iterated(`const init = { method: "POST", body: new ReadableStream(), signal: AbortSignal.timeout(20) };
+      await fetch(BASE + "/echo", init).catch(({ name }) => console.log(name));`);
+    assert.deepEqual([run.logs, run.seen], [["TimeoutError"], []]);
   });
 
   it("keeps its iteration from ending, but an open stream does not", async () => {
@@ -174,7 +201,7 @@ describe("fetch", () => {
 
   for (const [source, files, hasFetch] of [
     ["fetch('a')", {}, true],
-    ["require('sdk')", { "node_modules/sdk/index.js": "exports.unused = (url) => fetch(url);" }, false],
+    ["require('sdk')", { "node_modules/sdk/index.js": "exports.unused = (url) => fetch(url);" }, true],
     ["globalThis.fetch('a')", {}, true],
     ["typeof fetch === 'function' ? fetch('a') : 0", {}, false],
     ["globalThis.fetch = () => {}; fetch('a')", {}, false],
@@ -212,6 +239,8 @@ describe("a measured call", () => {
     assert.deepEqual(run.counts(), ["/echo 200 true 1", "/missing 404 false 1", "/slow 200 true 1", "beside  true 1"]);
     const calls = ["inner  true 1", "k6  false 1", "node  true 1", "outer  true 1"];
     assert.deepEqual(run.counts("loadswarm.calls_with_requests"), calls);
+    const tagged = run.rows("http_reqs").map(({ name, call = "" }) => `${name.replace(run.url, "")} ${call}`);
+    assert.deepEqual(tagged.sort(), ["/echo node", "/missing k6", "/slow inner", "beside "]);
   });
 });
 
@@ -224,6 +253,19 @@ describe("a request of node:http", () => {
       };`);
     await run.iterate();
     assert.deepEqual(run.counts(), ["/large 500 false 1"]);
+  });
+
+  it("ends although its unread body is too large to keep, and no late reader gets a part of that", async () => {
+    using run =
+      await start(`import { get } from "node:http"; import { text } from "node:stream/consumers"; let response;
+      export default async () => {
+        if (__ITER === 0) response = await new Promise((end) => get(BASE + "/huge", end));
+        else console.log(await text(response).then(({ length }) => length, ({ code }) => code));
+      };`);
+    await run.iterate();
+    assert.deepEqual(run.counts(), ["/huge 200 true 1"]);
+    await run.iterate();
+    assert.deepEqual(run.logs, ["ERR_STREAM_PREMATURE_CLOSE"]);
   });
 
   it("has timed out if its client gives it up, but not if the client only needs no body", async () => {

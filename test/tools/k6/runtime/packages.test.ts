@@ -20,13 +20,13 @@ const HEAD = `import { Client, shared } from "line-client"; import { sleep } fro
   import { blockOn, handler, measure } from "loadswarm/script";`;
 
 /** Loads a script whose gate the test can close, as the loss of the lease or a stop does. */
-async function load(port, source) {
+async function load(port, source, files = {}) {
   let isOpen = true;
   const gate = new Gate(
     () => isOpen,
     () => {},
   );
-  const file = project({ "main.js": `${HEAD} const PORT = ${port}, client = new Client(PORT); ${source}` });
+  const file = project({ "main.js": `${HEAD} const PORT = ${port}, client = new Client(PORT); ${source}`, ...files });
   const run = await loadFile(file, { gate });
   return Object.assign(run, {
     pause: () => void (isOpen = false),
@@ -166,7 +166,11 @@ describe("a connection", () => {
 
   it("that VUs share stays open until the last of them has left", async () => {
     using server = await lineServer();
-    using run = await load(server.port, `export default async () => console.log(await shared(PORT).ask("vu" + __VU));`);
+    using run = await load(
+      server.port,
+      `export default async () => console.log(await shared(PORT).ask("vu" + __VU));`,
+      { "package.json": { loadswarm: { shared: ["line-client"] } } },
+    );
     await run.iterate(0);
     await run.iterate(1);
     run.runner.release([0], true);

@@ -53,6 +53,7 @@ export async function loadFile(file: string, settings = {}) {
   const memory = allocateArena(shapeOf(plan));
   const standalone = standaloneContext(plan, { run: "run", guard: new TargetGuard(policy), memory, resources });
   const context = { ...standalone, gate: gate ?? standalone.gate };
+  settings.beforeRun?.();
   const runner = new ScriptRunner(plan, context);
   const rounds = new Map();
   /** Starts an iteration, and returns it with a promise of its end. */

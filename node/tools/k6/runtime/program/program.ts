@@ -79,6 +79,7 @@ export class Instance {
 export class Program {
   readonly #bundle: Bundle;
   readonly #factoryFor: (host: VuHost) => Factory;
+  readonly #places = new Map<string, string>();
   #map: TraceMap | undefined;
   #lines: string[] | undefined;
 
@@ -121,6 +122,15 @@ export class Program {
   fileOf(error: Error): string | null {
     const places = this.#callsIn(bundleStackOf(error)).map(({ line, column }) => this.#locate({ line, column }));
     return places.find((place) => place !== "")?.replace(/:\d+:\d+$/, "") ?? null;
+  }
+
+  /** Returns the place at which a function of the script begins, or "". */
+  placeOf(fn: unknown): string {
+    return this.#places.getOrInsertComputed(Function.prototype.toString.call(fn), (text) => {
+      const index = this.#bundle.code.indexOf(text);
+      const lines = this.#bundle.code.slice(0, index).split("\n");
+      return index < 0 ? "" : this.#locate({ line: lines.length, column: lines.at(-1)!.length });
+    });
   }
 
   #framesOf(calls: readonly Call[], root?: string): string[] {

@@ -70,6 +70,8 @@ export class Vu implements VuHost, LoopOwner {
   readonly #instance: Instance;
   readonly #modules: Record<string, Record<string, unknown>> = {};
   #listener: Listener | null = null;
+  /** The exported function that was called last. */
+  #fn: unknown;
   #sampler: Sampler | null = null;
   #sender: RequestSender | null = null;
   /** `__ENV` as the init code left it, without the variables of any scenario. */
@@ -156,7 +158,7 @@ export class Vu implements VuHost, LoopOwner {
     if (!this.script.options.noCookiesReset) this.cookies = null;
     // An interrupted iteration may have left the VU in a group.
     if (group !== this.group && this.tags !== null) this.enterGroup(group);
-    const fn = this.exports[name];
+    const fn = (this.#fn = this.exports[name]);
     if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument);
     else this.onThrown(new TypeError(`The script exports no function "${name}".`));
   }
@@ -217,7 +219,11 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   onThrown(error: unknown): void {
-    this.#end({ kind: "threw", text: this.script.describe(error) });
+    const text = this.script.describe(error);
+    // If a function returns the promise of a package without awaiting it, the function is all that is known.
+    const hasNoPlace = this.connections !== null && typeof this.#fn === "function" && !text.includes("\n    at ");
+    const place = hasNoPlace ? this.script.program.placeOf(this.#fn) : "";
+    this.#end({ kind: "threw", text: place === "" ? text : `${text}\n    at ${place}` });
   }
 
   onStrayRejection(error: unknown): void {
