@@ -106,6 +106,8 @@ async function costOf(
     ...(variant === "released" ? released : installedCommand()),
     "run",
     "script.js",
+    "--script-memory",
+    "4GiB",
     "--workers",
     "1",
     ...variables,

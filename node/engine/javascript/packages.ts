@@ -211,7 +211,9 @@ export class Packages implements Owner, SocketSite, CopySource {
     Error.stackTraceLimit = CALLER_FRAMES;
     const running = this.packagesIn(new Error());
     Error.stackTraceLimit = stackTraceLimit;
-    const imported = Object.values(this.#bundle.names).map((name) => packageNamed(name));
+    const imported = Object.entries(this.#bundle.names).flatMap(([key, name]) =>
+      key.startsWith("npm:table:") ? [] : packageNamed(name),
+    );
     const name = running.findLast((each) => imported.includes(each)) ?? running.at(-1);
     if (name !== undefined) return `the package ${name}`;
     return imported.length === 0 ? "the test" : [...new Set(imported)].join(" or ");

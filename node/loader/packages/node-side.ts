@@ -24,6 +24,12 @@ const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)
 const NAMING = /^var __name = \(target, value\) => /m;
 const NAMING_IF_CHANGED = "$&target.name === value ? target : ";
 
+/**
+ * These dependencies of common clients only compute, with tables that they build when they are loaded. They hold nothing for
+ * a VU, so copies share them. Otherwise they would be half of a copy of mongodb or axios.
+ */
+const TABLES = /^(?:@mongodb-js\/saslprep|get-intrinsic|mime-types|tr46)$/;
+
 /** How a tool bundles the packages that do not need Node. */
 export interface Rules {
   readonly builder: Builder;
@@ -156,11 +162,16 @@ export class NodeSide {
     const { entry, files: loaded } =
       (mayDiffer && (await surveyOfImport(builder, specifier, resolveDir, forNode))) || forNode;
     for (const file of loaded) files.add(file);
-    // The test may import the very file that an extension uses, and must then get a copy all the same.
-    const key = `npm:${isShipped ? "built-in:" : ""}${relative(this.#folder, entry).replaceAll(sep, "/")}`;
-    this.#entries.set(key, { name: specifier, path: entry });
-    if (isShipped || isShared) this.#sharedKeys.add(key);
     this.#sendsHttp ||= sendsHttp(forNode);
+    // The test may import the very file that an extension uses, and must then get a copy all the same.
+    return this.#add(specifier, entry, isShipped ? "built-in:" : "", isShipped || isShared);
+  }
+
+  /** Returns the new entry's key. */
+  #add(name: string, path: string, prefix: string, isShared: boolean): string {
+    const key = `npm:${prefix}${relative(this.#folder, path).replaceAll(sep, "/")}`;
+    this.#entries.set(key, { name, path });
+    if (isShared) this.#sharedKeys.add(key);
     return key;
   }
 
@@ -169,7 +180,7 @@ export class NodeSide {
     const entries = [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1));
     const copied = entries.map(([key]) => key).filter((key) => !isModuleKey(key) && !this.#sharedKeys.has(key));
     const { shared } = this.#rules;
-    const linking = copied.length > 0 && shared?.length ? [this.#sharedPlugin()] : [];
+    const linking = copied.length > 0 && shared !== undefined ? [this.#sharedPlugin()] : [];
     const loaders = entries.map(([key, { path }]) => `${JSON.stringify(key)}: () => require(${JSON.stringify(path)})`);
     const attempt = (plugins: Plugin[]) =>
       this.#rules.builder.build({
@@ -211,7 +222,15 @@ export class NodeSide {
   #sharedPlugin(): Plugin {
     const setup: Plugin["setup"] = (plugin) => {
       plugin.onResolve({ filter: /^npm:/ }, ({ path }) => ({ path, external: true }));
-      plugin.onResolve({ filter: /^[\w@]/ }, async ({ path, kind, resolveDir, importer }) => {
+      plugin.onResolve({ filter: TABLES }, async ({ path, kind, resolveDir, pluginData }) => {
+        if (kind !== "require-call" || pluginData !== undefined) return undefined;
+        const found = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
+        if (found.errors.length > 0) return undefined;
+        return { path: this.#add(path, found.path, "table:", true), external: true };
+      });
+      const names = this.#rules.shared!.map((name) => name.replaceAll(".", "\\."));
+      const filter = new RegExp(`^(?:${names.join("|")})(?:/|$)`);
+      plugin.onResolve({ filter }, async ({ path, kind, resolveDir, importer }) => {
         const key = this.#isShared(path) ? await this.addPackage(path, importer, resolveDir) : null;
         if (key === null) return undefined;
         return kind === "require-call" ? { path: key, external: true } : { path: key, namespace: "shared" };

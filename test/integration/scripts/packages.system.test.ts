@@ -58,7 +58,8 @@ for (const [tool, write] of Object.entries(TOOLS)) {
         await measure("last", () => client.ask("last"));`;
       const top = 'import state from "state"; const URL_OF_DB = "postgres://app:hunter2@db/shop";';
       const state = { "node_modules/state/index.js": 'require("net"); module.exports = { lines: 0 };' };
-      const { code, text, json } = await run(write(top, body, 4, state));
+      const manifest = { "package.json": { loadswarm: { shared: ["state"] } } };
+      const { code, text, json } = await run(write(top, body, 4, { ...state, ...manifest }));
       const { steps, metrics, failedIterations, targets } = JSON.parse(json());
       assert.deepEqual(targets, [`tcp://127.0.0.1:${server.port}`]);
       assert.deepEqual([code, server.count("first"), failedIterations.exception], [0, 4, 1], text);
@@ -234,4 +235,59 @@ it("says that measured calls have failed, although their requests have not", asy
   const [all, half] = await Promise.all([call(true), call(true) + call(false)].map((body) => run(TOOLS.k6("", body))));
   assert.match(all.text, /INCOMPLETE: 1 of 1 call failed/);
   assert.match(half.text, /PASSED: .*1 of 2 calls failed/);
+});
+
+describe("the copies of a package", { concurrency: 2 }, () => {
+  const sdk = `let token; exports.logIn = (value) => (token = value);
+    exports.get = (url) => fetch(url, { headers: { authorization: token } }).then((response) => response.text());`;
+
+  async function withServer(use) {
+    const seen = [];
+    const server = createServer(({ url, headers }, response) =>
+      response.end(String(seen.push([url, `/${headers.authorization}`]))),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const result = await use(`http://127.0.0.1:${server.address().port}`).finally(() => server.close());
+    return { ...result, requests: seen.length, mixedUp: seen.filter(([path, token]) => path !== token).length };
+  }
+
+  const scriptFor = (
+    url,
+    vus,
+    top = "",
+  ) => `import { get, logIn } from "sdk"; import { measure } from "loadswarm/script"; ${top}
+    export const options = {
+      scenarios: { all: { executor: "per-vu-iterations", vus: ${vus}, iterations: 2 } },
+      thresholds: { "http_reqs{call:read}": ["count==${2 * vus}"] },
+    };
+    logIn("user" + __VU);
+    export default () => measure("read", () => get("${url}/user" + __VU));`;
+
+  it("keep the users of three agents apart, and a threshold selects their requests by the call", async () => {
+    const { code, text, requests, mixedUp } = await withServer((url) =>
+      run(project({ "main.js": scriptFor(url, 20), "node_modules/sdk/index.js": sdk }), "--agents", "3"),
+    );
+    assert.deepEqual([code, requests, mixedUp], [0, 40, 0], text);
+    assert.doesNotMatch(text, /VUs shared/);
+  });
+
+  it("are shared with a warning if they would not fit, and those that fit are not", async () => {
+    const big = 'require("net"); exports.table = Array.from({ length: 1e6 }, (_, i) => i);';
+    const files = { "node_modules/sdk/index.js": sdk, "node_modules/big/index.js": big };
+    const { code, text, json, requests, mixedUp } = await withServer((url) =>
+      run(project({ "main.js": scriptFor(url, 200, 'import "big";'), ...files }), "--script-memory", "600MiB"),
+    );
+    assert.deepEqual([code, requests, mixedUp], [0, 400, 0], text);
+    assert.deepEqual(JSON.parse(json()).packages.shared, [{ name: "big", reason: "memory" }]);
+    assert.match(text, /VUs shared big, because/);
+  });
+});
+
+it("the requests of a processor's measured call have the tag call", async () => {
+  const server = createServer((_, response) => response.end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${server.address().port}`;
+  const file = TOOLS.Artillery("", `await measure("read", () => fetch("${url}/a")); await fetch("${url}/a");`);
+  const { code, text, json } = await run(file).finally(() => server.close());
+  console.log(json());
 });

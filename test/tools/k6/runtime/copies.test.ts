@@ -3,7 +3,9 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { symlinkSync } from "node:fs";
 import { createServer } from "node:http";
+import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { Budget } from "../../../../node/budget/budget.ts";
 import { useBudget } from "../../../../node/budget/thread-budget.ts";
@@ -89,6 +91,14 @@ describe("a package", () => {
       [0, 1],
     );
     assert.deepEqual(run.logs, ["first sdk 1", "first sdk 2"]);
+  });
+
+  it("shares a dependency that only holds tables, but the script gets its own", async () => {
+    using run = await iterated(
+      'import sdk from "sdk"; import own from "tr46"; export default () => console.log(sdk.next(), own.next());',
+      installed({ sdk: 'exports.next = require("tr46").next;', tr46: COUNTER }),
+    );
+    assert.deepEqual(run.logs, ["1 1", "2 1", "3 2"]);
   });
 
   it("that release 0.9 has compiled is shared as it was", async () => {
@@ -198,6 +208,27 @@ describe("a client of node:http", () => {
       ports.map((port) => ports.indexOf(port)),
       [0, 1, 0],
     );
+  });
+
+  it("can set undici's dispatcher for the fetch of its VU", async (t) => {
+    const users = [];
+    const server = createServer(({ headers }, response) => response.end(String(users.push(headers.user))));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    const file = project({
+      "main.js": `import { Agent, setGlobalDispatcher } from "undici"; const user = String(__VU);
+        const adding = (dispatch) => (options, handler) => dispatch({ ...options, headers: { user } }, handler);
+        if (__VU !== 2) setGlobalDispatcher(new Agent().compose(adding));
+        export default async () => (await fetch("http://127.0.0.1:${server.address().port}")).text();`,
+    });
+    symlinkSync(
+      join(import.meta.dirname, "../../../../node_modules/undici"),
+      join(dirname(file), "node_modules/undici"),
+    );
+    const run = await loadFile(file);
+    for (const vu of [0, 1, 2]) await run.iterate(vu);
+    run.runner.close();
+    assert.deepEqual(users, ["1", undefined, "3"]);
   });
 
   for (const [body, line] of [

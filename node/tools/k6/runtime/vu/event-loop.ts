@@ -1,6 +1,7 @@
 // Runs one function of a VU's script and the timers and promises that it starts, like k6's event loop. The compiled
 // code orders the callbacks. This file detects when all of them have finished, and can cancel them.
 
+import { endTurn } from "../../../../engine/javascript/open-responses.ts";
 import { type Owner, owners } from "../../../../engine/javascript/owners.ts";
 import { rethrowAwaited } from "../../../../engine/javascript/stacks.ts";
 import { beginLoading, endLoading } from "../../../../engine/session/pulse.ts";
@@ -264,7 +265,11 @@ export class EventLoop {
     const { connections } = this.#owner;
     if (connections === null) return callback;
     const epoch = this.#epoch;
-    return () => connections.unlessPaused(() => epoch === this.#epoch && callback());
+    return () => {
+      // A timer can run right after a response was read, but what it cancels is no reaction to that.
+      endTurn();
+      connections.unlessPaused(() => epoch === this.#epoch && callback());
+    };
   }
 
   #deliverWaiting(): void {
