@@ -46,7 +46,11 @@ const FEATURES: readonly Feature[] = [
     level: 8,
     isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "curve" in executor && executor.lateLimitMs === 0),
   },
-  { name: "packages of which each VU has a copy", level: 9, isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan) },
+  {
+    name: "packages that loadswarm.shared does not list",
+    level: 9,
+    isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan),
+  },
   {
     name: "a threshold on the tag call",
     level: 9,

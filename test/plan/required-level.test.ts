@@ -19,3 +19,13 @@ it("a plan needs the highest level among the features that it uses, and only tho
   const known = [feature("a", 1, true), feature("b", 2, true), feature("c", 2, true), feature("d", 3, false)];
   assert.deepEqual(requiredLevel(plan, known), { level: MIN_PROTOCOL_LEVEL + 2, features: ["b", "c"] });
 });
+
+it("a script with copies of packages, or with a threshold on calls, is refused by agents of release 0.9", () => {
+  const levelOf = (options, tags = {}) => requiredLevel({ ...plan, script: { options }, thresholds: [{ tags }] }).level;
+  const shared = { usesPackages: true, packagesSendHttp: true };
+  assert.deepEqual(
+    [levelOf(shared), levelOf({ ...shared, copiesPackages: true }), levelOf(shared, { call: "a" })],
+    [8, 9, 9],
+  );
+  assert.ok(PROTOCOL_LEVEL >= 9);
+});

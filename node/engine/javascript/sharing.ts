@@ -46,8 +46,9 @@ export class Sharing {
     // The agent may not have measured its memory yet when a thread loads the script.
     if (this.#allowedBytes === Number.POSITIVE_INFINITY) this.#allowedBytes = allowedBytes();
     const comingVus = Math.max(1, this.expectedVus - this.#vus);
-    const isAlone = this.#vus + comingVus === 1;
-    while (!isAlone && vuBytes() > 0 && this.#usedBytes + comingVus * vuBytes() > this.#allowedBytes)
+    // A single VU would save nothing by sharing.
+    const maxBytes = this.#vus + comingVus === 1 ? Number.POSITIVE_INFINITY : this.#allowedBytes;
+    while (vuBytes() > 0 && this.#usedBytes + comingVus * vuBytes() > maxBytes)
       this.share(this.#keys.toSorted((a, b) => sizeOf(b) - sizeOf(a))[0]!, "memory");
     const sizeBytes = vuBytes();
     this.#usedBytes += sizeBytes;

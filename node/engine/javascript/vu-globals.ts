@@ -74,7 +74,9 @@ export function routeRealGlobals(thread: { fetch: unknown }): void {
     typeof name === "string" ? owners.getStore()?.packages?.globals : undefined;
   Object.defineProperty(globalThis, "fetch", {
     get: () => ofVu("fetch")?.get("fetch") ?? thread.fetch,
-    set: (value) => void (thread.fetch = value),
+    set(value) {
+      thread.fetch = value;
+    },
   });
   const base = Object.getPrototypeOf(globalThis) as object;
   const router = new Proxy(Object.create(Object.getPrototypeOf(base)) as object, {

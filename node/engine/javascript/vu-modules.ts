@@ -58,7 +58,9 @@ function withOwnAgent(common: HttpModule): Exports {
   };
   Object.defineProperty(own, "globalAgent", {
     get: () => (agent ??= new common.Agent(common.globalAgent.options)),
-    set: (value: Agent) => void (agent = value),
+    set(value: Agent) {
+      agent = value;
+    },
   });
   return Object.assign(own, { request, get: (...args: unknown[]) => request(...args).end() });
 }

@@ -282,12 +282,3 @@ describe("the copies of a package", { concurrency: 2 }, () => {
     assert.match(text, /VUs shared big, because/);
   });
 });
-
-it("the requests of a processor's measured call have the tag call", async () => {
-  const server = createServer((_, response) => response.end());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const url = `http://127.0.0.1:${server.address().port}`;
-  const file = TOOLS.Artillery("", `await measure("read", () => fetch("${url}/a")); await fetch("${url}/a");`);
-  const { code, text, json } = await run(file).finally(() => server.close());
-  console.log(json());
-});

@@ -122,6 +122,7 @@ export function perform(step, urlOf) {
     const timer = setTimeout(resolve, 8000, "hangs");
     void ACTIONS[step.action](send, controller, step, arrived)
       .catch(({ name, code }) => `${name} ${typeof code === "string" ? code : ""}`)
-      .then((seen) => (clearTimeout(timer), resolve(seen)));
+      .then(resolve)
+      .finally(() => clearTimeout(timer));
   });
 }

@@ -149,7 +149,10 @@ describe("a package", () => {
     for (const vu of [0, 1, 2, 3]) await run.iterate(vu);
     run.runner.release([0, 1, 2], true);
     const alive = () => Symbol.copies.slice(before).map((copy) => copy.deref() !== undefined);
-    await until("only the last copy is left", () => (collectGarbage(), alive().join() === "false,false,false,true"));
+    await until("only the last copy is left", () => {
+      collectGarbage();
+      return alive().join() === "false,false,false,true";
+    });
   });
 });
 
