@@ -27,9 +27,12 @@ export class ObservedBody {
     };
     stream.push = (chunk: Buffer | null, encoding) => {
       this.#hasAskedInVain = false;
+      // A stream of HTTP/2 asks for more than its first window only once it is read.
+      if (chunk !== null && stream.readableLength === 0 && stream.readableFlowing === null)
+        process.nextTick(() => this.#resume());
       onPush(chunk);
       this.#isDiscarded ||= this.#readsAhead && chunk !== null && isFull(stream);
-      if (!this.#isDiscarded) return push.call(stream, chunk, encoding) || this.#readsAhead;
+      if (!this.#isDiscarded) return push.call(stream, chunk, encoding) || this.#readsAhead || this.#goesOnUnread();
       // A client that reads it after all must not take a part for the whole.
       if (chunk === null) setImmediate(() => stream.on("error", () => {}).destroy());
       return true;
@@ -47,6 +50,15 @@ export class ObservedBody {
   /** Lets the body arrive although nobody may read it. One that is too large to keep is discarded. */
   readAhead(): void {
     this.#readsAhead = true;
+    this.#resume();
+  }
+
+  /** A body without a reader arrives at once, or its duration would include whatever the test does next. */
+  #goesOnUnread(): boolean {
+    return this.#stream.readableFlowing === null && !isFull(this.#stream);
+  }
+
+  #resume(): void {
     if (!this.#stream.destroyed) this.#stream._read(this.#stream.readableHighWaterMark);
   }
 }

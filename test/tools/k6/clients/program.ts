@@ -19,7 +19,7 @@ const USES = [
   ["read", ["whole", "empty"], ["http2"]],
   ["get", [...ENDING, "gzip"], ["axios", "got"]],
   ["ignore", ENDING, ["fetch", "axios", "got", "undici"]],
-  ["ignore", ["whole", "slow", "cut"], ["http2"]],
+  ["ignore", ["whole", "slow", "cut", "large"], ["http2"]],
   ["retry", ["busy", "cut"], CLIENTS],
   ["leave", ["endless", "events", "stalled"], CLIENTS],
   ["leave-later", ["endless", "events", "stalled"], ["fetch", "undici", "http2"]],

@@ -255,6 +255,14 @@ describe("a request of node:http", () => {
     assert.deepEqual(run.counts(), ["/large 500 false 1"]);
   });
 
+  it("ends while the script does something else, if its body has no reader", async () => {
+    using run = await start(`import { get } from "node:http"; import { sleep } from "k6";
+      export default () => { get(BASE + "/large", () => {}); sleep(600); };`);
+    const { iteration } = run.start();
+    await until("it is counted", () => run.counts().includes("/large 500 false 1"));
+    iteration.interrupt();
+  });
+
   it("ends although its unread body is too large to keep, and no late reader gets a part of that", async () => {
     using run =
       await start(`import { get } from "node:http"; import { text } from "node:stream/consumers"; let response;
