@@ -1,6 +1,7 @@
 // Loads the packages of a k6 script or an Artillery processor in a thread, and passes what they throw to their VU. It holds
 // those that the thread's VUs share, and makes each VU's copies of the others.
 
+import type { HeapInfo } from "node:v8";
 import { orElse } from "../../common/or-else.ts";
 import { MAX_ORIGINS, PACKAGE_SOCKETS, SHARED_PACKAGES, UNCOUNTED_WRITES } from "../../metrics/series/series.ts";
 import type { Refusal } from "../../net/guard.ts";
@@ -37,6 +38,11 @@ import { type CopySource, VuPackages } from "./vu-packages.ts";
 const STACK_FRAME = /loadswarm-packages:(\d+):\d+\)?$/gm;
 /** Enough frames to get from a socket, through Node's modules, to the package that has opened it. */
 const CALLER_FRAMES = 60;
+/**
+ * A large buffer takes memory only where it is written to, so a copy's buffers count as far as the process has grown. Up to
+ * this size they count anyway, because they may have reused freed memory.
+ */
+const MIN_TOUCHED_BYTES = 2 ** 20;
 
 /** The scenario or phase that the thread runs. */
 export interface PackageScope {
@@ -137,14 +143,14 @@ export class Packages implements Owner, SocketSite, CopySource {
 
   /**
    * Loads all packages, so that no iteration waits for their code to be compiled. The code that imports a package gets its
-   * error. With `liveBytes`, which returns the thread's memory without garbage, the copies are measured too.
+   * error. With `liveMemory`, which returns the thread's memory without garbage, the copies are measured too.
    */
-  preload(liveBytes?: () => number): void {
+  preload(liveMemory?: () => HeapInfo): void {
     const { names, copied = [] } = this.#bundle;
     for (const key of Object.keys(names))
       if (!copied.includes(key))
         orElse(() => (isModuleKey(key) ? this.modules.require(names[key]!) : this.load(key)), null);
-    if (liveBytes !== undefined && copied.length > 0) this.#measure(copied, liveBytes);
+    if (liveMemory !== undefined && copied.length > 0) this.#measure(copied, liveMemory);
     if (this.#bundle.sendsHttp !== true) return;
     // Node loads the classes of fetch at their first use.
     void new Response("");
@@ -239,7 +245,7 @@ export class Packages implements Owner, SocketSite, CopySource {
   }
 
   /** Loads each copied package twice for no VU. The first copy has the code compiled, and the second shows its size. */
-  #measure(keys: readonly string[], liveBytes: () => number): void {
+  #measure(keys: readonly string[], liveMemory: () => HeapInfo): void {
     const [first, second] = [0, 1].map(() => {
       const packages = new VuPackages(this, {}, keys);
       const owner = { ...IDLE, connections: new Connections(), variables: { ...this.#variables.env }, packages };
@@ -249,15 +255,18 @@ export class Packages implements Owner, SocketSite, CopySource {
     });
     this.#isMeasuring = true;
     const loadable = keys.filter(first!.loads);
-    let beforeBytes = liveBytes();
+    let before = liveMemory();
     for (const key of keys) {
+      const residentBytes = process.memoryUsage.rss();
       if (!second!.loads(key) && loadable.includes(key)) {
         this.sharing.share(key, "second_load");
         this.#onlyCopies.set(key, first!.packages.load(key));
       }
-      const afterBytes = liveBytes();
-      this.sharing.setSize(key, afterBytes - beforeBytes);
-      beforeBytes = afterBytes;
+      const touchedBytes = Math.max(MIN_TOUCHED_BYTES, process.memoryUsage.rss() - residentBytes);
+      const after = liveMemory();
+      const bufferBytes = Math.min(touchedBytes, after.external_memory - before.external_memory);
+      this.sharing.setSize(key, after.used_heap_size - before.used_heap_size + Math.max(0, bufferBytes));
+      before = after;
     }
     this.#isMeasuring = false;
     second!.owner.connections.close();

@@ -25,10 +25,10 @@ const NAMING = /^var __name = \(target, value\) => /m;
 const NAMING_IF_CHANGED = "$&target.name === value ? target : ";
 
 /**
- * These dependencies of common clients only compute, with tables that they build when they are loaded. They hold nothing for
- * a VU, so copies share them. Otherwise they would be half of a copy of mongodb or axios.
+ * These dependencies of common clients only compute, with tables and buffers that they make when they are loaded. They hold nothing for
+ * a VU, so copies share them. Otherwise they would be most of a copy of mongodb or axios.
  */
-const TABLES = /^(?:@mongodb-js\/saslprep|get-intrinsic|mime-types|tr46)$/;
+const TABLES = /^(?:@mongodb-js\/saslprep|bson|get-intrinsic|mime-types|tr46)$/;
 
 /** How a tool bundles the packages that do not need Node. */
 export interface Rules {

@@ -272,7 +272,7 @@ describe("the copies of a package", { concurrency: 2 }, () => {
   });
 
   it("are shared with a warning if they would not fit, and those that fit are not", async () => {
-    const big = 'require("net"); exports.table = Array.from({ length: 1e6 }, (_, i) => i);';
+    const big = 'require("net"); exports.table = Buffer.alloc(8e6, 1);';
     const files = { "node_modules/sdk/index.js": sdk, "node_modules/big/index.js": big };
     const { code, text, json, requests, mixedUp } = await withServer((url) =>
       run(project({ "main.js": scriptFor(url, 200, 'import "big";'), ...files }), "--script-memory", "600MiB"),

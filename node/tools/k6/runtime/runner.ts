@@ -1,6 +1,6 @@
 // Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
 
-import { getHeapStatistics } from "node:v8";
+import { getHeapStatistics, type HeapInfo } from "node:v8";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
@@ -27,14 +27,13 @@ const MAX_MEASURED_VUS = 100;
 const MEASURE_MS = 100;
 const MEASURE_BYTES = 16 * 2 ** 20;
 
-function usedBytes(): number {
-  const { used_heap_size, external_memory } = getHeapStatistics();
+function usedBytes({ used_heap_size, external_memory } = getHeapStatistics()): number {
   return used_heap_size + external_memory;
 }
 
-function liveBytes(): number {
+function liveMemory(): HeapInfo {
   collectGarbage();
-  return usedBytes();
+  return getHeapStatistics();
 }
 
 /** The requests of packages may outlast an iteration, also one of a scenario that has since passed its VU on. */
@@ -103,10 +102,10 @@ export class ScriptRunner implements Runner {
     // A collection in between makes the difference negative, and the estimate useless.
     const firstBytes = usedBytes() - startBytes;
     if (firstBytes >= 0 && firstBytes * vus <= MIN_CHECKED_BYTES) return firstBytes;
-    const [beforeBytes, untilMs] = [liveBytes(), performance.now() + MEASURE_MS];
+    const [beforeBytes, untilMs] = [usedBytes(liveMemory()), performance.now() + MEASURE_MS];
     do kept.push(this.#mutedVu());
     while (kept.length <= MAX_MEASURED_VUS && performance.now() < untilMs && usedBytes() < beforeBytes + MEASURE_BYTES);
-    return Math.max(0, liveBytes() - beforeBytes) / (kept.length - 1);
+    return Math.max(0, usedBytes(liveMemory()) - beforeBytes) / (kept.length - 1);
   }
 
   /**
@@ -120,7 +119,7 @@ export class ScriptRunner implements Runner {
     script.isPrepared = true;
     preloadFor([script.source.bundle.code, JSON.stringify([script.source.env, script.source.options])], PRELOADS);
     if (script.packages === null) this.#mutedVu();
-    else script.packages.preload(liveBytes);
+    else script.packages.preload(liveMemory);
   }
 
   #mutedVu(): Vu {

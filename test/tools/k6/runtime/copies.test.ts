@@ -126,14 +126,17 @@ describe("a package", () => {
     assert.deepEqual([run.logs, sharedOf(run)], [["1", "2"], ["once second_load"]]);
   });
 
-  it("whose copies do not fit is shared, while a small one is still copied", async (t) => {
+  it("whose copies do not fit is shared, while one with a large, untouched buffer is still copied", async (t) => {
     const budget = Budget.allocate(1);
     budget.setFree(0);
     useBudget(budget, 0);
     t.after(() => useBudget(Budget.allocate(1), 0));
     using run = await iterated(
       'import big from "big"; import small from "small"; export default () => console.log(big.next(), small.next());',
-      installed({ big: `${COUNTER} exports.table = new Uint8Array(12 * 2 ** 20);`, small: COUNTER }),
+      installed({
+        big: `${COUNTER} exports.table = new Array(1.5 * 2 ** 20).fill(1);`,
+        small: `${COUNTER} exports.unused = new Uint8Array(2 ** 27);`,
+      }),
       [0, 1, 2, 3],
     );
     assert.deepEqual([run.logs, sharedOf(run)], [["1 1", "1 1", "1 1", "2 1"], ["big memory"]]);
