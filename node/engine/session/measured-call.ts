@@ -19,6 +19,11 @@ export const currentCall = new AsyncLocalStorage<MeasuredCall>();
 /** A measured call tells nothing of the target before its end. */
 const NO_SIGNS = {};
 
+/** Returns the name of the innermost call that the running code belongs to, unless that has ended. */
+export function nameOfCall(): string | undefined {
+  return currentCall.getStore()?.openName;
+}
+
 /** All measured calls that have the same tags. */
 export class CallSeries {
   readonly context: SessionContext;
@@ -91,6 +96,10 @@ export class MeasuredCall {
     const wait = (this.#wait = new Wait(TargetWatch.of(context.arena.series).openCalls, context.scenario));
     wait.begin(watched, this.#startMs);
     wait.open(NO_SIGNS, false);
+  }
+
+  get openName(): string | undefined {
+    return this.#open.has(this) ? this.#series.name : undefined;
   }
 
   run<T>(fn: () => T): T {

@@ -1,6 +1,6 @@
 // Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
 
-import { getHeapStatistics } from "node:v8";
+import { getHeapStatistics, type HeapInfo } from "node:v8";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
@@ -8,6 +8,7 @@ import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.
 import { collectGarbage } from "../../../engine/threads/garbage.ts";
 import { MIN_CHECKED_BYTES, peakVus } from "../../../engine/threads/vu-limit.ts";
 import { VUS_MOVED } from "../../../metrics/series/series.ts";
+import { CIRCLE } from "../../../plan/schedule/stripe.ts";
 import type { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
@@ -26,9 +27,13 @@ const MAX_MEASURED_VUS = 100;
 const MEASURE_MS = 100;
 const MEASURE_BYTES = 16 * 2 ** 20;
 
-function usedBytes(): number {
-  const { used_heap_size, external_memory } = getHeapStatistics();
+function usedBytes({ used_heap_size, external_memory } = getHeapStatistics()): number {
   return used_heap_size + external_memory;
+}
+
+function liveMemory(): HeapInfo {
+  collectGarbage();
+  return getHeapStatistics();
 }
 
 /** The requests of packages may outlast an iteration, also one of a scenario that has since passed its VU on. */
@@ -43,6 +48,7 @@ export class ScriptRunner implements Runner {
   readonly #scope: Scope;
   readonly #pool: VuPool;
   readonly #seats = new Map<number, Seat>();
+  #peakVus: number | undefined;
 
   /**
    * Runs the scenario `context.scenario` of a plan with a script. `context.resources` must have the plan's files. With
@@ -96,18 +102,16 @@ export class ScriptRunner implements Runner {
     // A collection in between makes the difference negative, and the estimate useless.
     const firstBytes = usedBytes() - startBytes;
     if (firstBytes >= 0 && firstBytes * vus <= MIN_CHECKED_BYTES) return firstBytes;
-    collectGarbage();
-    const [beforeBytes, untilMs] = [usedBytes(), performance.now() + MEASURE_MS];
+    const [beforeBytes, untilMs] = [usedBytes(liveMemory()), performance.now() + MEASURE_MS];
     do kept.push(this.#mutedVu());
     while (kept.length <= MAX_MEASURED_VUS && performance.now() < untilMs && usedBytes() < beforeBytes + MEASURE_BYTES);
-    collectGarbage();
-    return Math.max(0, usedBytes() - beforeBytes) / (kept.length - 1);
+    return Math.max(0, usedBytes(liveMemory()) - beforeBytes) / (kept.length - 1);
   }
 
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
    * Logs and errors are ignored: the logs were shown when the script was loaded, and the real VUs report exceptions.
-   * With packages, only those are loaded. A package may keep the first client that is made, and VU 0 never connects.
+   * With packages, only those are loaded. A shared package may keep the first client that is made, and VU 0 never connects.
    */
   #prepare(): void {
     const { script } = this.#scope;
@@ -115,7 +119,7 @@ export class ScriptRunner implements Runner {
     script.isPrepared = true;
     preloadFor([script.source.bundle.code, JSON.stringify([script.source.env, script.source.options])], PRELOADS);
     if (script.packages === null) this.#mutedVu();
-    else script.packages.preload();
+    else script.packages.preload(liveMemory);
   }
 
   #mutedVu(): Vu {
@@ -126,6 +130,11 @@ export class ScriptRunner implements Runner {
   }
 
   #seat(vu: number): Seat {
+    const { script, plan, context } = this.#scope;
+    if (script.packages !== null) {
+      const share = (context.timing?.stripe?.().width ?? 0) / CIRCLE;
+      script.packages.sharing.expectedVus = Math.ceil(share * (this.#peakVus ??= peakVus(plan, true)));
+    }
     const seat = this.#pool.seat(this.#scope, vu);
     this.#seats.set(vu, seat);
     return seat;
