@@ -49,6 +49,10 @@ export class FetchCall extends LastExchange implements Call, Sink {
     return this.#isStream ? null : this.startMs;
   }
 
+  get progress(): number {
+    return this.#call?.progress ?? 0;
+  }
+
   override get errorCode(): string | undefined {
     return this.errorDetail === null ? super.errorCode : this.errorDetail.errorCode;
   }

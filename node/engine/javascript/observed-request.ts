@@ -79,6 +79,10 @@ export class ObservedRequest implements Caller, Call, Exchange {
     return this.isStream || this.#mayBeUnread ? null : this.startMs;
   }
 
+  get progress(): number {
+    return this.status + this.bodyBytes;
+  }
+
   get isStream(): boolean {
     return this.status > 0 && isEndless(this);
   }
