@@ -113,7 +113,7 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
       const causes = [detail, ...(period.otherDetails ?? [])].map((cause) => errorText(cause, summary));
       if (detail === "refused" && causes.length === 1)
         return `the target ${isNow ? "has refused" : "refused"} ${which}${to}`;
-      return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${firstNames(causes, MAX_NAMES)}`;
+      return `the target ${isNow ? "has failed" : "failed"} ${which}${to} with ${causes.slice(0, MAX_NAMES).join(" or ")}${causes.length > MAX_NAMES ? " or other errors" : ""}`;
     }
     case "slow":
       return `the target ${was} slow${endpoints && ` on ${endpoints}`}`;

@@ -3,9 +3,10 @@
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
-import { type Found, lengthOf, overlapMs, type Span, type TimelineInput } from "./found-period.ts";
+import { type Found, lengthOf, type Span, type TimelineInput } from "./found-period.ts";
 import { TAKEOVER_MS } from "./generator-periods.ts";
 import { sum } from "./sums.ts";
+import type { VuLedger } from "./vu-time.ts";
 
 /** Agents differ in their weights, and their periods are not exact, so a period may take this many times its estimate. */
 const MAX_EXCESS = 2;
@@ -15,7 +16,7 @@ const MAX_WITHOUT_OWNER_MS = 8000;
 const MARGIN_MS = 1000;
 
 export function addLostLoad(periods: readonly Found[], input: TimelineInput): void {
-  const { iterations, vuLedger, plan } = input;
+  const { iterations, plan } = input;
   const absent = periods.filter(
     ({ kind, detail }) => kind === "agent_lost" || kind === "no_quorum" || detail === "paused",
   );
@@ -29,15 +30,30 @@ export function addLostLoad(periods: readonly Found[], input: TimelineInput): vo
   const idle = [
     ...new Set([...absent, ...periods.filter((one) => (one.missedIterations ?? 0) > (one.withoutVu ?? 0))]),
   ];
-  for (const [index, lostMs] of vuLedger?.lostMs.entries() ?? []) {
-    if (lostMs === 0) continue;
-    const interval = { fromMs: index * input.widthMs, untilMs: (index + 1) * input.widthMs };
-    const vus = vuLedger!.plannedMs[index]! / Math.min(input.widthMs, input.elapsedMs - interval.fromMs);
-    // However few the VUs are, any agent may have had one.
-    const vusOf = (one: Found): number => Math.max(1, fractionOf(one, input) * vus);
-    const estimates = idle.map((one) => vusOf(one) * overlapMs(reachOf(one), interval));
-    divided(lostMs, estimates, MAX_EXCESS).forEach((ms, i) => (idle[i]!.missedVuMs = (idle[i]!.missedVuMs ?? 0) + ms));
+  if (input.vuLedger !== null && idle.length > 0) addLostVuTime(idle, input.vuLedger, input);
+}
+
+/** Each live update comes through here with all intervals of the run, so the loop makes no objects. */
+function addLostVuTime(periods: readonly Found[], { lostMs, plannedMs }: VuLedger, input: TimelineInput): void {
+  const { widthMs, elapsedMs } = input;
+  const reaches = periods.map(reachOf);
+  const fractions = Float64Array.from(periods, (one) => fractionOf(one, input));
+  const [estimates, missedMs] = [new Float64Array(periods.length), new Float64Array(periods.length)];
+  for (let index = 0; index < lostMs.length; index++) {
+    if (lostMs[index] === 0) continue;
+    const fromMs = index * widthMs;
+    const vus = plannedMs[index]! / Math.min(widthMs, elapsedMs - fromMs);
+    let estimated = 0;
+    for (let i = 0; i < periods.length; i++) {
+      const coveredMs = Math.min(reaches[i]!.untilMs, fromMs + widthMs) - Math.max(reaches[i]!.fromMs, fromMs);
+      // However few the VUs are, any agent may have had one.
+      estimated += estimates[i] = coveredMs > 0 ? Math.max(1, fractions[i]! * vus) * coveredMs : 0;
+    }
+    if (!(estimated > 0)) continue;
+    const factor = Math.min(MAX_EXCESS, lostMs[index]! / estimated);
+    for (let i = 0; i < periods.length; i++) missedMs[i]! += factor * estimates[i]!;
   }
+  for (const [i, one] of periods.entries()) one.missedVuMs = Math.round(missedMs[i]!);
 }
 
 /** Returns the arrivals that were planned in a time. */

@@ -64,6 +64,7 @@ export function timelineOf(
 }
 
 function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
+  if (periods.length === 0) return [];
   const isLossTold =
     isTooMuch(sum(periods.map((one) => one.missedIterations ?? 0)), input.iterations.scheduled, MIN_MISSED_FRACTION) ||
     isTooMuch(

@@ -23,10 +23,10 @@ const hangs =
       : otherwise(request);
 
 /**
- * Runs agents with one thread each, and returns the outages. A VU asks `names` in turn and then thinks. With `everyMs`,
+ * Runs agents with one thread each, and returns the timeline. A VU asks `names` in turn and then thinks. With `everyMs`,
  * iterations arrive at that pace instead, and the agents take turns.
  */
-function outages(options) {
+function summarised(options) {
   const { target, agents = 3, vus = 2, names = ["/a"], thinkMs = 200, everyMs, seconds = 40, isFinal = true } = options;
   const { isPaused = () => false, plannedSeconds = seconds, warmUpMs = 0 } = options;
   const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 1000 * plannedSeconds), [step("/")]));
@@ -45,14 +45,15 @@ function outages(options) {
     const advance = (user, nowMs) => {
       const name = names[user.step];
       if (user.sent === null) {
-        const { tookMs, error = null } = target({ name, atMs: nowMs, agent, vu: user.vu });
+        const { tookMs, error = null, status = 0 } = target({ name, atMs: nowMs, agent, vu: user.vu });
         user.wait.begin(watch.endpoint(name), nowMs);
         user.wait.open({}, false);
-        return Object.assign(user, { dueMs: nowMs + tookMs, sent: { error } });
+        return Object.assign(user, { dueMs: nowMs + tookMs, sent: { error, status } });
       }
       user.wait.close();
-      user.wait.end({ status: 0, error: user.sent.error, endMs: nowMs }, user.sent.error !== null);
-      arena.requestEnded(Math.floor(nowMs / widthMs), user.sent.error !== null);
+      const isFailed = user.sent.error !== null || user.sent.status >= 400;
+      user.wait.end({ ...user.sent, endMs: nowMs }, isFailed);
+      arena.requestEnded(Math.floor(nowMs / widthMs), isFailed);
       const tags = [{ name: "kind", value: user.sent.error, isReserved: true }];
       if (user.sent.error !== null) arena.series.failure(arena.series.intern({ metric: "failures", tags }, "failures"));
       const next = (user.step + 1) % names.length;
@@ -82,8 +83,10 @@ function outages(options) {
     widthMs,
     isFinal,
   };
-  return timelineOf(input, 0).outages ?? [];
+  return timelineOf(input, 0);
 }
+
+const outages = (options) => summarised(options).outages ?? [];
 
 /** Compares the times to within `slackS`, and all else exactly. */
 function assertOutages(options, expected, slackS = 0.6) {
@@ -202,4 +205,50 @@ test("an endpoint with a wrong port is no outage, and does not hide one", () => 
 test("the slowest requests, which outlast the load, are no outage", () => {
   const target = ({ atMs }) => ({ tookMs: [2000, 6000, 9900].includes(atMs) ? 14_000 : STEP_MS });
   for (const agents of [1, 3]) assertOutages({ target, agents, everyMs: 100, loadSeconds: 10, seconds: 25 }, []);
+});
+
+const failsWith = (status, tookMs = STEP_MS) => ({ tookMs, status });
+const FOUR_HOURS = { plannedSeconds: 4 * 3600 };
+
+test("failures with a status are an outage only if no agent had a success, however long the intervals are", () => {
+  const fails = between(10, 25, failsWith(502));
+  for (const plan of [{}, FOUR_HOURS]) {
+    assertOutages({ target: fails, ...plan }, [TOTAL]);
+    const { timeline, outages } = summarised({ target: (one) => (one.agent > 0 ? fails(one) : FAST), ...plan });
+    assert.deepEqual([timeline.map(({ kind, total }) => [kind, total]), outages], [[["errors", undefined]], undefined]);
+  }
+});
+
+test("an endpoint with few of the requests has an outage when they all fail", () => {
+  const names = [...Array(80).fill("/browse"), "/pay"];
+  const target = (one) => (one.name === "/pay" ? between(10, 40, failsWith(502))(one) : FAST);
+  const load = { target, names, agents: 1, vus: 12, thinkMs: 4000, seconds: 60 };
+  assertOutages(load, [{ atSeconds: 10, seconds: 30, endpoints: ["/pay"] }], 4);
+});
+
+test("an endpoint that fails nine requests in ten throughout has no period", () => {
+  let count = 0;
+  const target = ({ name }) => (name === "/b" && ++count % 10 > 0 ? failsWith(500) : FAST);
+  assert.deepEqual(summarised({ target, names: ["/a", "/b"], agents: 1, vus: 1, thinkMs: 400 }).timeline, []);
+});
+
+test("several statuses at the same time are one period", () => {
+  let count = 0;
+  const { timeline } = summarised({ target: (one) => between(10, 25, failsWith([500, 502, 503][count++ % 3]))(one) });
+  assert.deepEqual(
+    timeline.map(({ total, detail, otherDetails }) => [total, [detail, ...otherDetails].sort()]),
+    [[true, ["status 500", "status 502", "status 503"]]],
+  );
+});
+
+test("statuses that come after a long wait are dated by their requests", () => {
+  assertOutages({ target: between(10, 25, failsWith(502, 6000)), everyMs: 100 }, [TOTAL]);
+});
+
+test("a target that starts cold is slow until its answers become prompt", () => {
+  const { timeline } = summarised({ target: between(0, 10, { tookMs: 1500 }), everyMs: 100 });
+  assert.deepEqual(
+    timeline.map(({ kind, atSeconds, seconds }) => [kind, Math.round(atSeconds), Math.round(seconds)]),
+    [["slow", 0, 10]],
+  );
 });
