@@ -20,13 +20,13 @@ const MIN_SLOW_MS = 3000;
 
 /** A request that fails with one of these causes has waited in vain, so the silence is the earlier and better sign. */
 const isTimeout = ({ detail }: Found): boolean => detail === "timeout";
-const isInside = (one: Found, silence: Found): boolean => 2 * overlapMs(one, silence) > lengthOf(one);
+const isInside = (one: Found, other: Found): boolean => 2 * overlapMs(one, other) > lengthOf(one);
 
 /** Returns true if failures say why the target gave no answer. A status can do so only if the requests waited for it. */
 function explains(errors: Found, silence: Found): boolean {
   if (NO_RESPONSE.has(errors.detail!) || errors.detail === "status 504") return !isTimeout(errors);
   const isSame = silence.isTotal || errors.names!.some((name) => silence.names!.includes(name));
-  return isSame === true && isInside(errors, silence);
+  return isSame === true && (isInside(errors, silence) || isInside(silence, errors));
 }
 
 export function targetPeriodsOf(input: TimelineInput): Found[] {
@@ -41,12 +41,14 @@ export function targetPeriodsOf(input: TimelineInput): Found[] {
         errors.filter((its) => explains(its, one)),
       ),
     );
-  const isOutage = (one: Found): boolean => silences.some((other) => explains(one, other) && isInside(one, other));
+  const withSilence = (one: Found): Found => {
+    const explained = silences.filter((other) => explains(one, other) && overlap(one, other));
+    const isOutage = one.isOutage === true || explained.some((other) => isInside(one, other));
+    return { ...one, isOutage, hasWaited: explained.length > 0 && !NO_RESPONSE.has(one.detail!) };
+  };
   return [
     ...unexplained,
-    ...errors
-      .filter((one) => !(isTimeout(one) && silences.some((other) => overlap(one, other))))
-      .map((one) => (isOutage(one) ? { ...one, isOutage: true, hasWaited: !NO_RESPONSE.has(one.detail!) } : one)),
+    ...errors.filter((one) => !(isTimeout(one) && silences.some((other) => overlap(one, other)))).map(withSilence),
     ...slow,
   ];
 }
