@@ -15,9 +15,9 @@ import { group, http, jmx, timer } from "../support/jmx.ts";
 import { itNightly } from "../support/nightly.ts";
 import { LOCUST_2 } from "../support/python.ts";
 
-const SECONDS = 12;
-/** The server stops answering this long after its first request, and for this long. */
-const [AFTER_MS, LENGTH_MS] = [2000, 8000];
+const SECONDS = 14;
+/** The server stops answering this long after its first request, and for this long. The progress has a line every 5 s. */
+const [AFTER_MS, LENGTH_MS] = [2000, 10_000];
 /** A VU may be thinking when the outage begins, and the machine may stall. */
 const SLACK_S = 2;
 

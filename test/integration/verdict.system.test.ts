@@ -25,7 +25,10 @@ it("a target that stops answering fails the run, and the summary names it", asyn
     export default () => { http.get("${target.url}/"); };`);
   assert.deepEqual([code, summary.requests.total, summary.requests.failed, received], [99, 10, 5, 10], text);
   assert.match(text, /\n {2}- the target did not answer 5 of 10 requests\n/);
-  assert.match(text, /\nFAILED: the target did not answer for \d+s, starting at \ds; 1 threshold crossed\n$/);
+  assert.match(
+    text,
+    /\nFAILED: threshold http_req_failed .* \(50.00%\); the target did not answer for \d+s, starting at \ds, until the end\n$/,
+  );
   assert.deepEqual(summary.targets, [target.url]);
 });
 

@@ -33,7 +33,8 @@ it("a swarm that has lost its majority names both the lost agents and the missin
 it("a target that flaps for four hours gives a bounded timeline, which every agent reports alike", () => {
   const causes = Array.from({ length: 240 }, (_, i) => ({ what: "502", atS: 60 * i + 20, forS: i === 200 ? 35 : 15 }));
   const [summary, other] = simulate({ ...STEADY, agents: 2, size: 2, isLong: true, causes }, 14_400);
-  assert.deepEqual([summary.timeline.length, summary.timelineOmitted, summary.outages.length], [50, 190, 20]);
+  // Each thread can show for ten periods, and for the long one, that every request failed.
+  assert.deepEqual([summary.timeline.length, summary.timelineOmitted, summary.outages.length], [50, 190, 11]);
   assert.ok(summary.timeline.some(({ atSeconds, seconds }) => Math.abs(atSeconds - 12_020) <= 1 && seconds > 33));
   assert.deepEqual(other.timeline, summary.timeline);
 });

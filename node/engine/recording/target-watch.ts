@@ -14,6 +14,8 @@ import { SlowAnswers } from "./slow-answers.ts";
 const MAX_ENDPOINTS = 100;
 /** The waiting requests are looked at this often. It is less than the time between two batches of a child process. */
 const LOOK_MS = 200;
+/** A child process's answers have the time of their batch, which may be this long after the next request was sent. */
+const BATCH_MS = 2 * LOOK_MS;
 /** A request is overdue after this many times the endpoint's fastest answer, so that a slow endpoint is not silent. */
 const TIMES_THE_FASTEST = 2;
 /** Before the target's first answer there is nothing to compare with. A lower value would take a slow one for silent. */
@@ -155,8 +157,7 @@ export class WatchedEndpoint {
 
   /** A request that is older than the last answer may be a single one that is stuck, and shows no silence. */
   #isLatest(sinceMs: number): boolean {
-    // A child process's answers have the time of their batch, which may be after the next request was sent.
-    return sinceMs >= this.#own.answeredMs - 2 * LOOK_MS;
+    return sinceMs >= this.#own.answeredMs - BATCH_MS;
   }
 
   /** An endpoint that has never answered while others have may be a long poll, so only its end can tell. */
@@ -183,7 +184,7 @@ export class WatchedEndpoint {
     if (Number.isNaN(startMs)) return;
     this.#recordedAnswers ??= 0;
     observe(ANSWERS.long, nowMs - sinceMs);
-    if (sinceMs < this.#overtakenBeforeMs) observe(ANSWERS.overtaken, nowMs - sinceMs);
+    if (sinceMs < this.#overtakenBeforeMs - BATCH_MS) observe(ANSWERS.overtaken, nowMs - sinceMs);
     if (!this.#isLatest(sinceMs) || (this.#answers > 0 && nowMs - sinceMs < this.#overdueMs())) return;
     if (!this.#noteUnanswered(sinceMs, nowMs)) return;
     this.#own.count(1);

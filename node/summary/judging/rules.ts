@@ -48,8 +48,8 @@ export interface Rule {
   readonly isNamed?: true;
   /** The later findings that this one explains, so that they are no reasons of their own. */
   readonly explains?: readonly Weight[];
-  /** A headline that names a period of this kind leaves the finding out, unless it has decided the run. */
-  readonly toldBy?: Period["kind"];
+  /** A headline that names a period of one of these kinds leaves the finding out, unless it has decided the run. */
+  readonly toldBy?: readonly Period["kind"][];
 }
 
 const UNTESTED = ["untested"] as const;
@@ -225,7 +225,7 @@ const OF_CAUSES: readonly Rule[] = [
     when: "Requests failed. As in k6, that alone changes no exit code.",
     weight: "cause of failure",
     find: failedRequests,
-    toldBy: "errors",
+    toldBy: ["errors", "no_answer"],
     explains: UNTESTED,
   },
   {
@@ -285,7 +285,7 @@ const DOUBTS: readonly Rule[] = [
       "Agents were lost.",
       ({ agents: { lost } }) => lost > 0 && `${counted(lost, "agent")} lost`,
     ),
-    toldBy: "agent_lost",
+    toldBy: ["agent_lost"],
   },
   {
     ...doubt(
@@ -293,7 +293,7 @@ const DOUBTS: readonly Rule[] = [
       "The generator was the `bottleneck` at times.",
       ({ generator }) => generator.verdict === "bottleneck" && "the generator was overloaded",
     ),
-    toldBy: "overloaded",
+    toldBy: ["overloaded"],
   },
   doubt("checks failed", "Checks failed.", ({ checks }) => {
     const count = Object.values(checks).filter(({ fails }) => fails > 0).length;

@@ -112,7 +112,7 @@ export function verdictOf(summary: Summary): Verdict {
 }
 
 function isToldBy(periods: readonly Period[], finding: Finding | undefined): boolean {
-  return periods.some(({ kind }) => kind === finding?.toldBy);
+  return periods.some(({ kind }) => finding?.toldBy?.includes(kind));
 }
 
 /**
