@@ -16,7 +16,7 @@ import { measure } from "../support/measure.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
+import { ADMITTED_COMMIT, checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import { longestStallMs } from "../support/stall-detector.ts";
 import { until } from "../support/until.ts";
 
@@ -196,8 +196,8 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   });
 
   const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
-  it("send nothing twice when an agent of the last release leaves with late arrivals", { skip }, async () => {
-    const old = await start(checkOutRelease(join(folder, "leaving-release")));
+  it("send nothing twice when an agent of 0.8 leaves with late arrivals", { skip }, async () => {
+    const old = await start(checkOutRelease(join(folder, "leaving-release"), ADMITTED_COMMIT));
     for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
     const flow = [{ get: "/?backlog={{ iterationInTest }}" }];
     const scenarios = { s: { executor: "constant-arrival-rate", rate: 400, duration: "7s", flow } };

@@ -9,7 +9,9 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "1428e939762d49d781c9fead6fdb0bd0b79eb864";
+export const RELEASED_COMMIT = "42ead517eee160c2db319efb9b3a6f54ebd5baaa";
+/** This is the release 0.8.0, whose agents are still admitted. */
+export const ADMITTED_COMMIT = "1428e939762d49d781c9fead6fdb0bd0b79eb864";
 /** These are the releases 0.1.0 to 0.7.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",

@@ -1,5 +1,6 @@
 // Finds series by their tags.
 
+import { ID } from "../../common/url-pattern.ts";
 import { ANY_SEGMENT, covers, ENDPOINT, splitMethod } from "../../metrics/series/endpoints.ts";
 import type { SeriesKey, SeriesValue, Tag } from "../../metrics/series/series.ts";
 import type { Tags } from "../../plan/requests.ts";
@@ -58,7 +59,9 @@ export class SeriesTable<S extends SeriesKey> {
       return byRow(this.all).get(name) ?? this.all.filter((one) => covers(name, routeOf(one)));
     const exact = this.by("name").get(name) ?? [];
     const grouped = name === "" ? undefined : this.by(ENDPOINT).get(name);
-    return grouped === undefined ? exact : [...new Set([...exact, ...grouped])];
+    // Random ids are recognised only among all URLs of the run, so their series have other names than their row.
+    const ofRow = name.includes(ID) ? byRow(this.all).get(name) : undefined;
+    return (grouped ?? ofRow) === undefined ? exact : [...new Set([...exact, ...(grouped ?? []), ...(ofRow ?? [])])];
   }
 }
 

@@ -153,7 +153,7 @@ class WatchedResponse extends Response {
   }
 
   static {
-    Object.defineProperty(this, "name", { value: "Response" });
+    Object.defineProperty(this.prototype, "constructor", { value: Response });
     for (const name of WHOLE_READERS) {
       const value = async function (this: WatchedResponse): Promise<unknown> {
         this.#onRead();

@@ -4,7 +4,7 @@ import { type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-details.
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { OVER_BUDGET } from "../../protocols/http/body.ts";
 import { LastExchange } from "../../protocols/http/last-exchange.ts";
-import { cancellationOf, isEndless } from "./open-responses.ts";
+import { cancellationOf, isEndless, Pace } from "./open-responses.ts";
 
 /** The driver's timeout cannot be extended for a stream, so this file keeps the time. */
 const NO_TIMEOUT_MS = 2 ** 31 - 1;
@@ -24,6 +24,7 @@ export class FetchCall extends LastExchange implements Call, Sink {
   readonly #timer: NodeJS.Timeout;
   /** The body is kept only for `loadswarm debug`. */
   readonly #chunks: Buffer[] | null;
+  readonly #pace = new Pace();
   #call: Call | null = null;
   #isOpen = true;
   #isStream = false;
@@ -82,7 +83,7 @@ export class FetchCall extends LastExchange implements Call, Sink {
 
   /** Ends the request because its client wants no more of it. `wasWaiting` says that it was waiting for the body. */
   cancel(reason?: unknown, wasWaiting = false): void {
-    this.#endWith((exchange) => cancellationOf(exchange, reason, wasWaiting));
+    this.#endWith((exchange) => cancellationOf(exchange, reason, wasWaiting, this.#pace));
   }
 
   failOverBudget(): void {
@@ -90,6 +91,7 @@ export class FetchCall extends LastExchange implements Call, Sink {
   }
 
   #take(bytes: Buffer): void {
+    this.#pace.addPiece();
     if (this.#isStream) this.#timer.refresh();
     else this.#chunks?.push(Buffer.from(bytes));
     // The client's parser is on the stack, so the request must end a moment later.

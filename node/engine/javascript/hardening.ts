@@ -17,7 +17,9 @@ export function hardenRealm(): void {
   Object.defineProperty(Error, "prepareStackTrace", { get: () => hook, set: () => {}, configurable: false });
   // Lock these functions, because a script that replaced one would see the `this` of every call made through it.
   for (const name of ["apply", "bind", "call"]) pin(Function.prototype, name);
-  Object.freeze(Reflect);
+  // `Reflect` itself stays open, because reflect-metadata adds its functions there.
+  for (const name of Reflect.ownKeys(Reflect))
+    Object.defineProperty(Reflect, name, { writable: false, configurable: false });
   // Make `globalThis` and event emitters inherit from a copy of `Object.prototype`. Otherwise a getter that a script
   // adds to the original would receive those objects as `this`.
   const copy = Object.create(null, Object.getOwnPropertyDescriptors(Object.prototype)) as object;

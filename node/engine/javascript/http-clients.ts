@@ -124,6 +124,8 @@ function observeHttp2(): void {
     else onReady();
     request.watch(stream, true);
     stream.once("finish", () => request.onWritten());
+    // Node ends the body of a stream that the client closes, as if it were complete.
+    before(stream, "close", () => request.onCancelled(undefined));
     before(stream, "_destroy", (error: Error | null) => {
       const isOpen = stream.session?.destroyed === false && !(socket as Socket).destroyed;
       const isOfClient = isOpen && (!stream.closed || stream.rstCode === NO_ERROR || stream.rstCode === CANCEL);

@@ -6,7 +6,7 @@ import { threadBudget } from "../../budget/thread-budget.ts";
 
 export class ObservedBody {
   readonly #stream: Readable;
-  #hasAskedInVain = false;
+  #wasLastReadEmpty = false;
   #isIterated = false;
   #readsAhead = false;
   #isDiscarded = false;
@@ -22,11 +22,11 @@ export class ObservedBody {
     stream.read = (size) => {
       const chunk = read.call(stream, size);
       // Streams themselves read 0 bytes, to fill their buffers.
-      if (size !== 0) this.#hasAskedInVain = chunk === null;
+      if (size !== 0) this.#wasLastReadEmpty = chunk === null;
       return chunk;
     };
     stream.push = (chunk: Buffer | null, encoding) => {
-      this.#hasAskedInVain = false;
+      this.#wasLastReadEmpty = false;
       // A stream of HTTP/2 asks for more than its first window only once it is read.
       if (chunk !== null && stream.readableLength === 0 && stream.readableFlowing === null)
         process.nextTick(() => this.#resume());
@@ -44,7 +44,7 @@ export class ObservedBody {
     const stream = this.#stream;
     // A loop listens all the time, also while it works on a piece.
     const listens = !this.#isIterated && stream.listenerCount("readable") > 0 && stream.readableLength === 0;
-    return stream.readableFlowing === true || this.#hasAskedInVain || listens;
+    return stream.readableFlowing === true || this.#wasLastReadEmpty || listens;
   }
 
   /** Lets the body arrive although nobody may read it. One that is too large to keep is discarded. */

@@ -12,7 +12,7 @@ import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from ".
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Caller } from "../session/call.ts";
 import { ObservedBody } from "./observed-body.ts";
-import { cancellationOf, Delivery, isEndless } from "./open-responses.ts";
+import { cancellationOf, Delivery, isEndless, Pace } from "./open-responses.ts";
 import type { RequestSender } from "./owners.ts";
 import { currentOwner, linkOf } from "./sockets.ts";
 
@@ -37,6 +37,7 @@ export class ObservedRequest implements Caller, Call, Exchange {
   bytesReceived = 0;
   bodyBytes = 0;
   readonly #delivery = new Delivery();
+  readonly #pace = new Pace();
   #sender: RequestSender | null = null;
   /** Null if the client shows no stream, as undici does to a handler of the package's own. */
   #stream: ObservedBody | null = null;
@@ -148,6 +149,7 @@ export class ObservedRequest implements Caller, Call, Exchange {
 
   onBody(chunk: Buffer): void {
     this.bodyBytes += chunk.length;
+    this.#pace.addPiece();
     this.#delivery.begin();
     this.#releaseIfStuck();
     if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
@@ -169,7 +171,7 @@ export class ObservedRequest implements Caller, Call, Exchange {
 
   onCancelled(reason: unknown): void {
     const wasWaiting = !this.#delivery.isUnderWay && (this.#stream?.isAwaited ?? true);
-    this.#end(cancellationOf(this, reason, wasWaiting));
+    this.#end(cancellationOf(this, reason, wasWaiting, this.#pace));
   }
 
   reason(): string {

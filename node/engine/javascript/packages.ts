@@ -78,8 +78,8 @@ export class Packages implements Owner, SocketSite, CopySource {
   readonly #code: PackageCode;
   #loaders: Loaders | undefined;
   /** The exports of the packages that cannot be loaded again, and the sockets and timers that they made while loading. */
-  readonly #onlyCopies = new Map<string, unknown>();
-  #ofOnlyCopies: Connections | null = null;
+  readonly #loadedOnce = new Map<string, unknown>();
+  #connectionsOfLoadedOnce: Connections | null = null;
   #isMeasuring = false;
   /** Maps each origin to the handle of its counter of writes outside `measure`. */
   readonly #uncounted = new Map<string, number>();
@@ -120,7 +120,7 @@ export class Packages implements Owner, SocketSite, CopySource {
 
   /** Returns the exports of a shared package, and loads it if this is the first use. */
   load(key: string): unknown {
-    if (this.#onlyCopies.has(key)) return this.#onlyCopies.get(key);
+    if (this.#loadedOnce.has(key)) return this.#loadedOnce.get(key);
     const require = (name: string): unknown =>
       isPackageKey(name) ? this.#loaders![name]!() : this.modules.require(name);
     const loaders = (this.#loaders ??= this.#code.shared({ ...this.modules.globals, ...this.#givenWith(require) }));
@@ -166,7 +166,7 @@ export class Packages implements Owner, SocketSite, CopySource {
     this.#sender = this.#senders.getOrInsertComputed(scope, senderOf);
     this.network ??= destinationRulesOf(scope.plan);
     this.connections.activate(scope.context.gate);
-    this.#ofOnlyCopies?.activate(scope.context.gate);
+    this.#connectionsOfLoadedOnce?.activate(scope.context.gate);
   }
 
   sender(): RequestSender | null {
@@ -177,7 +177,7 @@ export class Packages implements Owner, SocketSite, CopySource {
   close(): void {
     for (const { session } of this.#senders.values()) session.abortCalls();
     this.connections.close();
-    this.#ofOnlyCopies?.close();
+    this.#connectionsOfLoadedOnce?.close();
   }
 
   onConnect(): void {
@@ -260,7 +260,7 @@ export class Packages implements Owner, SocketSite, CopySource {
       const residentBytes = process.memoryUsage.rss();
       if (!second!.loads(key) && loadable.includes(key)) {
         this.sharing.share(key, "second_load");
-        this.#onlyCopies.set(key, first!.packages.load(key));
+        this.#loadedOnce.set(key, first!.packages.load(key));
       }
       const touchedBytes = Math.max(MIN_TOUCHED_BYTES, process.memoryUsage.rss() - residentBytes);
       const after = liveMemory();
@@ -270,8 +270,8 @@ export class Packages implements Owner, SocketSite, CopySource {
     }
     this.#isMeasuring = false;
     second!.owner.connections.close();
-    if (this.#onlyCopies.size === 0) first!.owner.connections.close();
-    else this.#ofOnlyCopies = first!.owner.connections;
+    if (this.#loadedOnce.size === 0) first!.owner.connections.close();
+    else this.#connectionsOfLoadedOnce = first!.owner.connections;
   }
 
   #recordShared(series: Recorder): void {

@@ -7,7 +7,7 @@ import { threadBudget } from "../../budget/thread-budget.ts";
 
 /** Copies may take this part of a thread's spare memory. The rest is for their garbage, their clients and the connections. */
 const MAX_SPARE_FRACTION = 0.5;
-/** Copies may always take this much. With less, a few VUs would share their logins on a machine that others have filled. */
+/** Copies may take this much even if no memory is spare, so that a small test keeps its VUs apart on a full machine. */
 const MIN_ALLOWED_BYTES = 32 * MIB;
 
 /** The package's copies would not fit, or it throws when it is loaded a second time in a thread. */

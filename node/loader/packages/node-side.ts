@@ -28,7 +28,7 @@ const NAMING_IF_CHANGED = "$&target.name === value ? target : ";
  * These dependencies of common clients only compute, with tables and buffers that they make when they are loaded. They hold nothing for
  * a VU, so copies share them. Otherwise they would be most of a copy of mongodb or axios.
  */
-const TABLES = /^(?:@mongodb-js\/saslprep|bson|get-intrinsic|mime-types|tr46)$/;
+const STATELESS = /^(?:@mongodb-js\/saslprep|bson|get-intrinsic|mime-types|tr46)$/;
 
 /** How a tool bundles the packages that do not need Node. */
 export interface Rules {
@@ -222,7 +222,7 @@ export class NodeSide {
   #sharedPlugin(): Plugin {
     const setup: Plugin["setup"] = (plugin) => {
       plugin.onResolve({ filter: /^npm:/ }, ({ path }) => ({ path, external: true }));
-      plugin.onResolve({ filter: TABLES }, async ({ path, kind, resolveDir, pluginData }) => {
+      plugin.onResolve({ filter: STATELESS }, async ({ path, kind, resolveDir, pluginData }) => {
         if (kind !== "require-call" || pluginData !== undefined) return undefined;
         const found = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
         if (found.errors.length > 0) return undefined;

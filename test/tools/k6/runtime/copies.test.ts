@@ -32,6 +32,30 @@ async function iterated(source, files, vus = [0, 1, 0], settings = {}) {
 const sharedOf = (run) => run.rows("loadswarm.shared_packages").map((row) => `${row.package} ${row.reason}`);
 
 describe("a package", () => {
+  const WITH_PLAIN = {
+    ...installed({ sdk: 'exports.next = require("plain").next;' }),
+    "node_modules/plain/index.js": `${COUNTER} exports.twice = (fn) => { fn(); fn(); };`,
+  };
+
+  it("that needs no Node is the same instance for the script and for a package that does", async () => {
+    using run = await iterated(
+      `import plain from "plain"; import sdk from "sdk"; import { sleep } from "k6";
+      export default async () => { console.log(plain.next(), sdk.next()); sleep(0.001); };`,
+      WITH_PLAIN,
+    );
+    assert.deepEqual(run.logs, ["1 2", "1 2", "3 4"]);
+  });
+
+  it("that gets a callback which blocks stays with the script, even if a package with Node imports it", async () => {
+    using run = await iterated(
+      `import plain from "plain"; import "sdk"; import { sleep } from "k6";
+      export default () => plain.twice(() => { sleep(0.001); console.log("slept"); });`,
+      WITH_PLAIN,
+      [0],
+    );
+    assert.deepEqual(run.logs, ["slept", "slept"]);
+  });
+
   it("is shared only if package.json says so, also for the packages that import it", async () => {
     const files = {
       ...installed({ own: COUNTER, common: COUNTER, deep: COUNTER, user: 'exports.next = require("common").next;' }),

@@ -49,6 +49,8 @@ type Bundled = BundledModule & {
   manifests: string[];
   packages: PackageBundle | undefined;
   hasFetchOnlyPackage: boolean;
+  /** The files of packages that are in the script's code, and in `packages` too. */
+  doubled: string[];
 };
 
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
@@ -109,6 +111,7 @@ async function bundleWith(builder: Builder, imports: Imports, entry: string, low
     libraries: new Map(await Promise.all(shared)),
     packages: packages?.bundle,
     hasFetchOnlyPackage: imports.hasFetchOnlyPackage,
+    doubled: (packages?.files ?? []).filter((file) => imports.nodeSide.stays(file)),
     files: [...inputs.map((input) => resolve(folder, input)), ...(packages?.files ?? [])].filter(isOfUser),
     manifests: [...imports.manifests].filter(isOfUser),
   };

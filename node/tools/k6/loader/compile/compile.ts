@@ -25,7 +25,7 @@ export interface CompiledScript {
 /** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
 export async function compileScript(
   file: string,
-  options: Partial<Omit<Sources, "builder" | "shared" | "isAsInK6">> = {},
+  options: Partial<Omit<Sources, "builder" | "shared" | "compilesFetchClients">> = {},
 ): Promise<CompiledScript> {
   const { text, root, required = [], lackingNode = [] } = options;
   if (text === undefined)

@@ -26,8 +26,13 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
   const { code, map, absentExtensions, uses, usesPromises, assignedGlobals } = transformed;
   const { modules, files, manifests, hasFetchOnlyPackage } = bundled;
   // A script without promises is one for k6, where a package's callbacks may block. They can only if it is compiled too.
-  if (hasFetchOnlyPackage && !usesPromises && !modules.includes(SCRIPT_MODULE) && sources.isAsInK6 !== true)
-    return compile(entry, { ...sources, isAsInK6: true }, lowersFields);
+  if (hasFetchOnlyPackage && !usesPromises && !modules.includes(SCRIPT_MODULE) && sources.compilesFetchClients !== true)
+    return compile(entry, { ...sources, compilesFetchClients: true }, lowersFields);
+  // A package that the script and another package both import must be one instance, because it may hold a login.
+  const { lackingNode = [] } = sources;
+  const doubled = transformed.packagesMayBlock ? [] : bundled.doubled.filter((file) => !lackingNode.includes(file));
+  if (doubled.length > 0)
+    return compile(entry, { ...sources, lackingNode: [...lackingNode, ...doubled] }, lowersFields);
   const ofFetch = hasFetchOnlyPackage ? "relies" : uses.fetch;
   const needed = packagesOf(bundled.packages, files, { ...uses, fetch: ofFetch });
   const packages = needed?.copied?.length ? { ...needed, assignedGlobals } : needed;

@@ -40,12 +40,12 @@ export interface Sources {
   readonly root?: string | undefined;
   /** The modules that the init code required by a computed name. Paths are relative to the entry script's folder. */
   readonly required?: readonly string[];
-  /** The files whose init code has failed for lack of Node. Paths are relative to the entry script's folder. */
+  /** The files that must get Node, for example because their init code has failed without it. Paths are relative to the entry script's folder. */
   readonly lackingNode?: readonly string[];
   /** The packages that `loadswarm.shared` lists. */
   readonly shared?: readonly string[];
   /** If true, a package that needs only `fetch` is compiled with the script. */
-  readonly isAsInK6?: boolean;
+  readonly compilesFetchClients?: boolean;
 }
 
 function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: string): OnResolveResult & OnLoadResult {
@@ -98,7 +98,7 @@ export class Imports implements Plugin {
       works: ({ importsModule, usesFetch, files }) => {
         const isLoadable = !importsModule && !files.some((file) => this.#lackingNode.includes(file));
         this.hasFetchOnlyPackage ||= isLoadable && usesFetch;
-        return isLoadable && (!usesFetch || sources.isAsInK6 === true);
+        return isLoadable && (!usesFetch || sources.compilesFetchClients === true);
       },
       shared: sources.shared ?? [],
       isOwnFolder: isBuiltInFile,

@@ -2,6 +2,7 @@
 
 import type { AnyNode } from "acorn";
 import { packageOf } from "../../../../engine/javascript/package-bundle.ts";
+import type { Analysis } from "./analysis.ts";
 import { Reach, statementOf } from "./reach.ts";
 import { isFunction, isGlobal, isTarget, makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
 
@@ -77,6 +78,16 @@ export function ownCodeUsesPromises(
   // The bundler's helpers belong to no file.
   const isOwn = (file = ""): boolean => file !== "" && isOwnFile(file);
   return syntax.nodes.some((node) => node.start < end && isOfPromise(node) && isOwn(fileOf(statementOf(node))));
+}
+
+/** Returns true if a package may call a function that blocks, which works only if it is compiled with the script. */
+export function packagesMayBlock(
+  { hasEscaped, functions }: Analysis,
+  fileOf: (statement: AnyNode) => string | undefined,
+): boolean {
+  const isOfPackage = (node: AnyNode): boolean =>
+    isFunction(node) && packageOf(fileOf(statementOf(node)) ?? "") !== null;
+  return hasEscaped || functions.values().some(isOfPackage);
 }
 
 /** A file "tests" for a global with `typeof`, or brings its own. Otherwise it "relies" on one that it names. */

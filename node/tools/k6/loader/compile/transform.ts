@@ -12,7 +12,14 @@ import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { JsonReadRewriter } from "./json-reads.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, mappingHelper } from "./lowering.ts";
-import { extensionUses, type GlobalUse, ownCodeUsesPromises, ownUseOf, vusMayMakeCode } from "./requirements.ts";
+import {
+  extensionUses,
+  type GlobalUse,
+  ownCodeUsesPromises,
+  ownUseOf,
+  packagesMayBlock,
+  vusMayMakeCode,
+} from "./requirements.ts";
 import { parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
@@ -32,6 +39,7 @@ export interface Transformed {
   readonly absentExtensions: readonly AbsentExtension[];
   readonly uses: Readonly<Record<"fetch" | "process", GlobalUse>>;
   readonly usesPromises: boolean;
+  readonly packagesMayBlock: boolean;
   readonly assignedGlobals: readonly string[];
 }
 
@@ -116,6 +124,7 @@ function rewrite(
     absentExtensions,
     uses: { fetch: ownUseOf("fetch", syntax, fileOf), process: ownUseOf("process", syntax, fileOf) },
     usesPromises: ownCodeUsesPromises(syntax, fileOf, edits.code.length - helpersLength),
+    packagesMayBlock: packagesMayBlock(analysis, fileOf),
     assignedGlobals: linking.assignedGlobals,
   };
 }
