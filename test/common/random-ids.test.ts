@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { byRow } from "../../node/core/aggregation/endpoint-rows.ts";
+import { SeriesTable } from "../../node/core/aggregation/series-table.ts";
 import { UrlNames } from "../../node/engine/recording/url-names.ts";
 import { ENDPOINT } from "../../node/metrics/series/endpoints.ts";
 import { forSeeds } from "../support/random.ts";
@@ -16,7 +17,7 @@ const ALPHABETS = [
 ];
 
 /** Records the paths as a load thread does. */
-function rowsOf(paths) {
+function seriesOf(paths) {
   const names = new UrlNames();
   const series = new Map();
   for (const path of paths) {
@@ -29,8 +30,10 @@ function rowsOf(paths) {
       count: 0,
     }).count++;
   }
-  return [...byRow([...series.values()]).keys()].sort();
+  return [...series.values()];
 }
+
+const rowsOf = (paths) => [...byRow(seriesOf(paths)).keys()].sort();
 
 describe("a place in a path", () => {
   it("that gets random ids becomes one endpoint, beside a route that is requested often", () =>
@@ -48,6 +51,14 @@ describe("a place in a path", () => {
         ["/orders/ID", "/orders/search"],
         rows.join(),
       );
+    }));
+
+  it("that has become one endpoint is selected by a threshold on its row", () =>
+    forSeeds(20, (random) => {
+      const alphabet = [...random.pick(ALPHABETS)];
+      const idOf = () => Array.from({ length: 15 }, () => random.pick(alphabet)).join("");
+      const table = new SeriesTable(seriesOf(Array.from({ length: 40 }, () => `/orders/${idOf()}`)));
+      assert.equal(table.select({ name: "/orders/{id}" }).length, table.all.length);
     }));
 
   it("that has words or codes keeps them, also beside numbers", () => {

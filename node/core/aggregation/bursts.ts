@@ -158,9 +158,9 @@ function burstOf(first: number, last: number, totals: Totals): Burst {
     const fraction = last - first < 2 ? 1 : Math.min(1, eventsAt(slot) / Math.max(1, eventsAt(inside)));
     return fraction * (startMsOf(slot + 1) - startMsOf(slot));
   };
-  return {
-    fromMs: startMsOf(first + 1) - coveredMs(first, first + 1),
-    untilMs: startMsOf(last) + coveredMs(last, last - 1),
-    ...totals.in({ from: first, until: last + 1 }),
-  };
+  const fromMs = startMsOf(first + 1) - coveredMs(first, first + 1);
+  const untilMs = startMsOf(last) + coveredMs(last, last - 1);
+  const { events, requests } = totals.in({ from: first, until: last + 1 });
+  const covered = (untilMs - fromMs) / (startMsOf(last + 1) - startMsOf(first));
+  return { fromMs, untilMs, events, requests: Math.max(events, covered * requests) };
 }

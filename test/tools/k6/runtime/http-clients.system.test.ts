@@ -2,6 +2,8 @@
 // Process: its own, because packages patch the sockets of their thread.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http2";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Budget } from "../../../../node/budget/budget.ts";
@@ -95,6 +97,33 @@ describe("every request is counted once", () => {
     await run.iterateAll();
     assert.deepEqual(run.requests("count", "error_code"), each(CLIENTS, "1 1212"));
   });
+});
+
+it("a client that closes its stream has timed out if the body hangs, and not if it is plain text that moves", async () => {
+  const server = createServer((request, response) => {
+    response.writeHead(200, { "content-type": "text/plain" }).write("a");
+    if (request.url !== "/moves") return;
+    const timer = setInterval(() => response.write("b"), 50);
+    response.on("close", () => clearInterval(timer));
+  });
+  await once(server.unref().listen(0, "127.0.0.1"), "listening");
+  const file = scriptWithClients(`import http2 from "node:http2";
+    export default async () => {
+      const session = http2.connect("http://127.0.0.1:${server.address().port}");
+      for (const [path, pieces] of [["/hangs", 1], ["/moves", 5]])
+        await new Promise((resolve) => {
+          let seen = 0;
+          const stream = session.request({ ":path": path }).on("close", resolve);
+          stream.on("data", () => ++seen === pieces && setTimeout(() => stream.close(), 5));
+        });
+      session.close();
+    };`);
+  using run = await loadFile(file, { policy: POLICY });
+  await run.iterate(0);
+  run.runner.close();
+  server.close();
+  const rows = run.rows("http_reqs").map((row) => `${row.name.split("/").at(-1)} ${row.expected_response}`);
+  assert.deepEqual(rows.sort(), ["hangs false", "moves true"]);
 });
 
 describe("a request is named by the address that it goes to", () => {
