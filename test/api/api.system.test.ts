@@ -301,7 +301,7 @@ describe("other routes", () => {
       slowedBy: 1,
       timeZone: timeZoneOf(process.env),
       view: { members: 1 },
-      members: [{ ...one, protocolLevel: 8, outdated: false }],
+      members: [{ ...one, protocolLevel: 9, outdated: false }],
     });
   });
 

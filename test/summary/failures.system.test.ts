@@ -188,7 +188,7 @@ test("every line but the verdict fits 100 columns, with or without colours, and 
       ]) {
         const text = summaryText(summary, { mode, listsAll });
         const belowVerdict = (all) => all.trimEnd().split("\n").slice(1, -1);
-        assert.ok(text.isWellFormed() && columnsOf(text.split("\n")[0]) <= 160, text);
+        assert.ok(text.isWellFormed() && columnsOf(text.split("\n")[0]) <= 400, text);
         for (const line of belowVerdict(text)) assert.ok(columnsOf(line) <= columns, line);
         const coloured = summaryText(summary, { mode, listsAll, colour: true }).replace(/\u001b\[\d+m/g, "");
         assert.equal(coloured.replace(/\s/g, ""), text.replace(/\s/g, ""));

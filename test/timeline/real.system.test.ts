@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { JMETER } from "../support/jmeter.ts";
+import { measure } from "../support/measure.ts";
 import { netnsMissing } from "../support/netns.ts";
 import { nftMissing } from "../support/nftables.ts";
 import { nginxMissing } from "../support/nginx.ts";
@@ -24,9 +25,11 @@ describe("real runs with planted causes", { concurrency: 2, skip: !process.env["
     const planted = causes.map(({ what }) => what).join(" and ") || "healthy";
     it(`seed ${seed}: ${tool}, ${planted}`, { skip: { locust: LOCUST_2, jmeter: JMETER }[tool]?.skip }, async () => {
       const args = ["-n", process.execPath, join(import.meta.dirname, "real.ts"), MAIN, String(seed)];
-      const { stdout, stderr } = await promisify(execFile)("unshare", args, { timeout: 240_000, maxBuffer: 2 ** 26 });
-      const { run, summary } = JSON.parse(stdout);
-      assert.deepEqual(faultsOf(run.causes, summary), [], `${described(run, summary)}\n${stderr}`);
+      await measure(async (timed) => {
+        const { stdout, stderr } = await promisify(execFile)("unshare", args, { timeout: 240_000, maxBuffer: 2 ** 26 });
+        const { run, summary } = JSON.parse(stdout);
+        timed(() => assert.deepEqual(faultsOf(run.causes, summary), [], `${described(run, summary)}\n${stderr}`));
+      });
     });
   }
 });

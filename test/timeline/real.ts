@@ -55,10 +55,10 @@ function startNginx() {
   start("/usr/sbin/nginx", ["-p", folder, "-c", join(folder, "nginx.conf")]);
 }
 
+const tools = { locust: ["--python", LOCUST_2.python], jmeter: ["--jmeter", JMETER.home] }[run.tool] ?? [];
 const urlOf = (agent) => `http://127.0.0.1:${API_PORT + agent}`;
 
 async function startAgents() {
-  const tools = { locust: ["--python", LOCUST_2.python], jmeter: ["--jmeter", JMETER.home] }[run.tool] ?? [];
   const agents = Array.from({ length: run.agents }, (_, i) => {
     const addresses = ["--listen", `127.0.0.1:${MESH_PORT + i}`, "--api", `127.0.0.1:${API_PORT + i}`];
     const flags = ["--name", `a${i}`, "--workers", "1", "--allow-scripts", ...tools, ...addresses];
@@ -77,6 +77,14 @@ async function startAgents() {
   return agents;
 }
 
+const secondsNow = () => (Date.now() - zeroMs) / 1000;
+
+/** A timer may be late, so the judge gets the time at which the cause really began. */
+function plant(cause, agent) {
+  cause.atS = secondsNow();
+  return PLANT[cause.what](cause, agent);
+}
+
 /** The backend plants the causes that are missing here. */
 const PLANT = {
   async freezes({ forS }) {
@@ -93,10 +101,11 @@ const PLANT = {
     cause.forS = (Date.now() - diedMs) / 1000;
   },
   killed: (_, agent) => signalFamily(agents[agent].pid, "SIGKILL"),
-  async "cut off"({ forS }, agent) {
+  async "cut off"(cause, agent) {
     const rule = `meta skgid ${FIRST_GROUP + agent} tcp dport != ${PROXY_PORT} drop`;
     execute("nft", ["-f", "-"], `table inet cut { chain out { type filter hook output priority 0; ${rule}; }; }\n`);
-    await sleep(1000 * forS);
+    cause.atS = secondsNow();
+    await sleep(1000 * cause.forS);
     execute("nft", ["delete", "table", "inet", "cut"]);
   },
   paused: ({ forS }, agent) => pause(agent, 1000 * forS),
@@ -121,15 +130,14 @@ const agents = await startAgents();
 const [file, json] = [tool.file, "summary.json"].map((name) => join(folder, name));
 writeFileSync(file, tool.text(run, `http://127.0.0.1:${PROXY_PORT}`));
 const flags = ["--to", urlOf(run.agents - 1), "--json", json, ...(tool.flags?.(run) ?? [])];
-const python = run.tool === "locust" ? ["--python", LOCUST_2.python] : [];
-const command = start(process.execPath, [program, "publish", file, ...flags, ...python], { stdio: ["ignore", 2, 2] });
+const command = start(process.execPath, [program, "publish", file, ...flags, ...tools], { stdio: ["ignore", 2, 2] });
 const ended = once(command, "exit");
 const [first] = await Promise.race([once(backend.stdout, "data"), ended]);
 const zeroMs = Number(first);
 for (const cause of run.causes) {
   const agent = cause.agent % run.agents;
   if (["killed", "cut off", "paused", "short of CPU"].includes(cause.what)) cause.name = `a${agent}`;
-  if (cause.what in PLANT) setTimeout(PLANT[cause.what], zeroMs + 1000 * cause.atS - Date.now(), cause, agent);
+  if (cause.what in PLANT) setTimeout(plant, zeroMs + 1000 * cause.atS - Date.now(), cause, agent);
 }
 await ended;
 const summary = JSON.parse(readFileSync(json, "utf8"));

@@ -41,7 +41,8 @@ async function outputsOf(name, ...args) {
   const { code, stdout, stderr } = await loadswarm(...args, ...files.flat(), "--summary-mode", "full");
   assert.ok(code === 0 || code === 99, stderr);
   const text = stdout.slice(stdout.indexOf("\n  run "));
-  for (const line of text.split("\n")) assert.ok(line.length <= 100, line);
+  // The last line repeats the verdict, which is never wrapped.
+  for (const line of text.trimEnd().split("\n").slice(0, -1)) assert.ok(line.length <= 100, line);
   const [json, page, xml] = files.map(([, file]) => readFileSync(file, "utf8"));
   return { code, text, json, summary: JSON.parse(json), readable: [unwrapped(text), page, xml], file: files[0][1] };
 }
