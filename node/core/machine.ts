@@ -32,6 +32,7 @@ import {
   STALL_MS,
   startOf,
   windowOf,
+  WINDOW_MS,
 } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
@@ -462,7 +463,7 @@ export class SwarmMachine {
     if (!needsLease) return this.#problems.noteIdle();
     if (hasRequestedJoin && agreement.hasLease(this.#nowMs)) return this.#problems.noteLease();
     const isShortOfCpu = this.#lateness.factorAt(localMs) > 1;
-    this.#problems.noteNoLease(startOf(agreement.majorityWindow + 1), isShortOfCpu, this.#nowMs);
+    this.#problems.noteNoLease(startOf(agreement.majorityWindow) + WINDOW_MS / 2, isShortOfCpu, this.#nowMs);
   }
 
   #beginWindow(localMs: number): void {

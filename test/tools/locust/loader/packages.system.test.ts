@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import "../../../../node/tools/table.ts";
@@ -26,6 +26,8 @@ async function loadedWith(
   const file = join(project, "locustfile.py");
   const user = `class Visitor(User):\n    @task\n    def visit(self):\n        ${inTask}\n`;
   writeFileSync(file, `from locust import User, task\n${head}\n${user}`);
+  // Python would take its bytecode of the previous file, if that had the same size and was written in the same second.
+  rmSync(join(project, "__pycache__"), { recursive: true, force: true });
   const env = { PATH: process.env.PATH, PYTHONPATH: `${packages}/site-packages` };
   const loaded = await load(file, { python, ...options }, { env });
   assert.ok(loaded.ok, JSON.stringify(loaded.diagnostics));
