@@ -153,7 +153,8 @@ function errorText(detail = "other", { failures = [], steps }: Summary): string 
 function sizeOf(period: Period, summary: Summary): string[] {
   const { kind, total, names = [], count = 0, share = 0, slowMs, usualMs } = period;
   const requests = counted(count, nounOf(summary));
-  if (kind === "errors") return [total ? `all ${requests}` : `${requests}, ${Math.ceil(100 * share)}% of all in that time`];
+  if (kind === "errors")
+    return [total ? `all ${requests}` : `${requests}, ${Math.ceil(100 * share)}% of all in that time`];
   if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
     return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
   if (names.length === 0) return [];

@@ -13,7 +13,7 @@ const EXPECTED = {
   dies: { side: "target", kind: "errors", detail: /^(refused|status 502)$/, isOutage: true },
   502: { side: "target", kind: "errors", detail: /^status 502$/ },
   429: { side: "target", kind: "errors", detail: /^status 429$/ },
-  slow: { side: "target", kind: "slow", names: /^\S*\/orders$/ },
+  slow: { side: "target", kind: "slow", names: /^[^,]*\/orders$/ },
   killed: { side: "generator", kind: "agent_lost" },
   "cut off": { side: "generator", kind: "no_quorum" },
   paused: { side: "generator", kind: "overloaded" },

@@ -55,7 +55,9 @@ export function headlinePeriods(summary: Summary, isLoadMissing: boolean): { nam
   const all = mostSeriousFirst(periodsOf(summary)).sort((a, b) => hasCost(b) - hasCost(a));
   // Another kind of trouble tells more than the same one again.
   const ofEachKind = [...Map.groupBy(all, ({ kind, detail }) => `${kind} ${detail}`).values()].map(([first]) => first!);
-  const named = ofEachKind.slice(0, MAX_IN_HEADLINE).sort((a, b) => a.atSeconds - b.atSeconds);
+  const named = [...new Set([...ofEachKind, ...all])]
+    .slice(0, MAX_IN_HEADLINE)
+    .sort((a, b) => a.atSeconds - b.atSeconds);
   const more = all.length - named.length + (summary.timelineOmitted ?? 0);
   const rest = more > 0 ? [`${counted(more, "more period")} of trouble`] : [];
   return { named, clauses: [...named.map((one) => periodBrief(one, summary)), ...rest] };
