@@ -48,7 +48,7 @@ test("the terminal lists the most serious of many periods", () => {
   const timeline = Array.from({ length: 50 }, (_, i) => ({ ...TIMELINE[3], atSeconds: 100 * i, seconds: 1 + i }));
   const text = summaryText(fullSummary({ timeline })).split("What happened")[1].split("\n\n")[0];
   assert.equal(text.match(/^ {4}test /gm).length, 10);
-  assert.match(text, /for 49s[^]*40 lesser periods/);
+  assert.match(text, /for 48s[^]*from 1h21m40s[^]*40 lesser periods/);
 });
 
 test("the names in a period stay text", () => {

@@ -277,8 +277,11 @@ test("load that full agents dropped while the target hung is put down to the tar
 });
 
 test("the first line has what decided the run and then its most serious periods, which change no exit code", () => {
-  const down = healthy({ timeline: [{ ...SILENT, atSeconds: 0, seconds: 3 }, SILENT] });
-  const periods = "the target did not answer for 15s, starting at 4s; 1 more period of trouble";
+  const down = healthy({
+    timeline: [{ ...SILENT, atSeconds: 0, seconds: 3 }, SILENT, { ...SILENT, atSeconds: 30, seconds: 5 }],
+  });
+  const periods =
+    "the target did not answer for 15s, starting at 4s; the target did not answer for 5s, starting at 30s; 1 more period of trouble";
   assert.equal(exitCode(down), 0);
   assert.equal(verdictOf(down).headline, `2 thresholds held; ${periods}`);
   assert.equal(verdictOf(down).tone, "warn");
