@@ -19,17 +19,17 @@ const TIMES_THE_OTHERS = 2;
 
 export function crossedReasons(summary: Summary): Reason[] {
   const crossed = summary.thresholds.filter(isFailing);
-  const textOf = (one: ThresholdResult, metric: string): string =>
-    `threshold ${metric} ${one.expression} crossed (${measuredText(one, summary)})`;
+  const textOf = (one: ThresholdResult, shown = (text: string): string => text): string =>
+    `threshold ${shown(one.metric)} ${shown(one.expression)} crossed (${measuredText(one, summary)})`;
   // A zone's selector stays in the name, or the threshold would seem to have failed in every zone.
   const names = new Set(crossed.map(({ metric }) => briefName(/[{,]zone:/.test(metric) ? metric : baseName(metric))));
   const [blamed] = crossed.flatMap((one) => blamedEndpoint(one, summary) ?? []);
   const what =
     crossed.length === 1
-      ? textOf(crossed[0]!, briefName(crossed[0]!.metric))
+      ? textOf(crossed[0]!, briefName)
       : `${crossed.length} thresholds crossed (${[...names].join(", ")})`;
   const brief = blamed === undefined ? what : `${what}, mostly by ${endpointText(blamed, summary)}`;
-  return crossed.map((one) => ({ text: textOf(one, one.metric), brief }));
+  return crossed.map((one) => ({ text: textOf(one), brief }));
 }
 
 /** Returns the expression of a threshold that a time has exceeded, or null for any other threshold. */
