@@ -59,6 +59,19 @@ export const overlap = (a: Span, b: Span): boolean => a.fromMs < b.untilMs && b.
 export const overlapMs = (a: Span, b: Span): number =>
   Math.max(0, Math.min(a.untilMs, b.untilMs) - Math.max(a.fromMs, b.fromMs));
 
+export const isMostlyIn = (one: Span, other: Span): boolean => 2 * overlapMs(one, other) > lengthOf(one);
+
+/** Returns what is left of a period around `gaps`, which must be in order. Parts may have no length. */
+export function partsAround<T extends Span & { readonly isOngoing: boolean }>(period: T, gaps: readonly Span[]): T[] {
+  const parts: T[] = [];
+  let { fromMs } = period;
+  for (const gap of gaps) {
+    parts.push({ ...period, fromMs, untilMs: gap.fromMs, isOngoing: false });
+    fromMs = Math.max(fromMs, gap.untilMs);
+  }
+  return [...parts, { ...period, fromMs }];
+}
+
 /** The reports of a run that has ended are complete, so a period must reach its last second. */
 export function isOngoing(untilMs: number, { elapsedMs, isFinal }: TimelineInput): boolean {
   return elapsedMs - untilMs <= (isFinal ? 1000 : MAX_AGE_MS);

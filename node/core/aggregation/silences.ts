@@ -7,7 +7,15 @@ import { type Counter, type Gauge, OTHER, type Trend } from "../../metrics/serie
 import { ANSWERS, FAILING, OUTCOMES, SILENCE, type SilenceSeries } from "../../metrics/series/silences.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
-import { type Found, lengthOf, MAX_AGE_MS, overlap, type Span, type TimelineInput } from "./found-period.ts";
+import {
+  type Found,
+  lengthOf,
+  MAX_AGE_MS,
+  overlap,
+  partsAround,
+  type Span,
+  type TimelineInput,
+} from "./found-period.ts";
 import type { Readings } from "./readings.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
@@ -214,13 +222,10 @@ function withoutSuccesses(found: Silence, { merged, widthMs }: TimelineInput): S
     requests > failed &&
     index * widthMs > found.fromMs + THREAD_SLACK_MS &&
     (index + 1) * widthMs < found.untilMs - THREAD_SLACK_MS;
-  const parts: Silence[] = [];
-  let { fromMs } = found;
-  for (const { index } of merged.intervals.filter(contradicts)) {
-    parts.push({ ...found, fromMs, untilMs: index * widthMs, isOngoing: false });
-    fromMs = (index + 1) * widthMs;
-  }
-  return [...parts, { ...found, fromMs }].filter((part) => lengthOf(part) >= MIN_OUTAGE_MS);
+  const gaps = merged.intervals
+    .filter(contradicts)
+    .map(({ index }) => ({ fromMs: index * widthMs, untilMs: (index + 1) * widthMs }));
+  return partsAround(found, gaps).filter((part) => lengthOf(part) >= MIN_OUTAGE_MS);
 }
 
 /**

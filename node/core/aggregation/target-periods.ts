@@ -9,7 +9,7 @@ import { burstsOf, MAX_GAP_MS } from "./bursts.ts";
 import { errorPeriodsOf } from "./error-periods.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
 import { allCounts, concurrent, countsByKey, endpointCountOf, isOngoing, successesOf } from "./found-period.ts";
-import { lengthOf, overlap, overlapMs, SLACK_MS } from "./found-period.ts";
+import { isMostlyIn, lengthOf, overlap, overlapMs, partsAround, SLACK_MS } from "./found-period.ts";
 import { MIN_OUTAGE_MS, silencesOf } from "./silences.ts";
 import { sum } from "./sums.ts";
 
@@ -20,13 +20,12 @@ const MIN_SLOW_MS = 3000;
 
 /** A request that fails with one of these causes has waited in vain, so the silence is the earlier and better sign. */
 const isTimeout = ({ detail }: Found): boolean => detail === "timeout";
-const isInside = (one: Found, other: Found): boolean => 2 * overlapMs(one, other) > lengthOf(one);
 
 /** Returns true if failures say why the target gave no answer. A status can do so only if the requests waited for it. */
 function explains(errors: Found, silence: Found): boolean {
   if (NO_RESPONSE.has(errors.detail!) || errors.detail === "status 504") return !isTimeout(errors);
   const isSame = silence.isTotal || errors.names!.some((name) => silence.names!.includes(name));
-  return isSame === true && (isInside(errors, silence) || isInside(silence, errors));
+  return isSame === true && (isMostlyIn(errors, silence) || isMostlyIn(silence, errors));
 }
 
 export function targetPeriodsOf(input: TimelineInput): Found[] {
@@ -43,7 +42,7 @@ export function targetPeriodsOf(input: TimelineInput): Found[] {
     );
   const withSilence = (one: Found): Found => {
     const explained = silences.filter((other) => explains(one, other) && overlap(one, other));
-    const isOutage = one.isOutage === true || explained.some((other) => isInside(one, other));
+    const isOutage = one.isOutage === true || explained.some((other) => isMostlyIn(one, other));
     return { ...one, isOutage, hasWaited: explained.length > 0 && !NO_RESPONSE.has(one.detail!) };
   };
   return [
@@ -65,14 +64,9 @@ function isWaitForSlow(silence: Found, slow: Found): boolean {
 }
 
 function without(silence: Found, others: readonly Span[]): Found[] {
-  const parts: Found[] = [];
-  let { fromMs } = silence;
-  for (const other of others.filter((one) => overlap(one, silence))) {
-    parts.push({ ...silence, fromMs, untilMs: other.fromMs, isOngoing: false });
-    fromMs = Math.max(fromMs, other.untilMs);
-  }
-  const minMs = silence.isTotal || parts.length === 0 ? MIN_OUTAGE_MS : MIN_REST_MS;
-  return [...parts, { ...silence, fromMs }].filter((part) => lengthOf(part) >= minMs);
+  const gaps = others.filter((one) => overlap(one, silence));
+  const minMs = silence.isTotal || gaps.length === 0 ? MIN_OUTAGE_MS : MIN_REST_MS;
+  return partsAround(silence, gaps).filter((part) => lengthOf(part) >= minMs);
 }
 
 function slowPeriodsOf(input: TimelineInput): Found[] {

@@ -5,7 +5,7 @@ import { mostSeriousFirst } from "../../common/seriousness.ts";
 import { nonZero } from "../../metrics/results.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import type { Outage, Period, Summary } from "../summary-type.ts";
-import { type Found, lengthOf, overlapMs, type TimelineInput } from "./found-period.ts";
+import { type Found, isMostlyIn, lengthOf, type TimelineInput } from "./found-period.ts";
 import { generatorPeriodsOf, isEvident } from "./generator-periods.ts";
 import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
 import { sum } from "./sums.ts";
@@ -43,19 +43,12 @@ export function timelineOf(
     one.kind === "slow" &&
     !one.missedIterations &&
     2 * ownDelayMs >= one.slowMs! - one.usualMs! &&
-    others.some((other) => other.kind === "overloaded" && 2 * overlapMs(one, other) > lengthOf(one));
+    others.some((other) => other.kind === "overloaded" && isMostlyIn(one, other));
   const all = [
     ...ofTarget
       .filter((one) => one.untilMs > (input.plan.warmUpMs ?? 0) || one.missedIterations)
       .filter((one) => !isOwnDelay(one)),
-    ...worthTelling(
-      others.filter((one) => SIDES[one.kind] === "generator"),
-      input,
-    ),
-    ...worthTelling(
-      others.filter((one) => SIDES[one.kind] === "test"),
-      input,
-    ),
+    ...[...Map.groupBy(others, ({ kind }) => SIDES[kind]).values()].flatMap((ofSide) => worthTelling(ofSide, input)),
   ].map((one) => periodOf(one, input));
   // What is going on now must reach the live line, however little it has cost so far.
   const { now = [], past = [] } = Object.groupBy(mostSeriousFirst(all), ({ ongoing }) => (ongoing ? "now" : "past"));
@@ -64,7 +57,6 @@ export function timelineOf(
 }
 
 function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
-  if (periods.length === 0) return [];
   const isLossTold =
     isTooMuch(sum(periods.map((one) => one.missedIterations ?? 0)), input.iterations.scheduled, MIN_MISSED_FRACTION) ||
     isTooMuch(
