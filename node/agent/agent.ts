@@ -5,6 +5,7 @@ import { ownVersion } from "../common/version.ts";
 import { ANY_POINTS } from "../core/aggregation/series-cursor.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId } from "../core/records.ts";
+import { unstoppedRuns } from "../core/runs/unstopped.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { LoadEngine } from "../engine/engine.ts";
 import type { Measured } from "../engine/recording/report.ts";
@@ -175,7 +176,18 @@ export class Agent {
         .map(({ member }) => ({ id: member.id, name: member.name || member.id }));
     const hasLeft = (id: MemberId) => machine.members.get(id)?.state === "left";
     const peer = (id: MemberId) => (this.#shell.isMember(id) && !hasLeft(id) ? machine.members.get(id) : undefined);
-    return new PendingLoad({ agent: this, name, planAtStart, network: this.#network.stops, others, peer, hasLeft });
+    const nowMs = () => this.#clock.nowMs();
+    return new PendingLoad({
+      agent: this,
+      name,
+      planAtStart,
+      network: this.#network.stops,
+      others,
+      peer,
+      hasLeft,
+      nowMs,
+      unstopped: (order) => unstoppedRuns(machine.runs, order, nowMs()),
+    });
   }
 
   /**

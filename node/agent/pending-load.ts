@@ -1,7 +1,10 @@
-// Extends a stop of all runs to the load that has no run yet: the next step of a search, and the plan of `agent --publish`.
-// No record of the swarm describes such load, so the agent that gets the stop passes it to every member.
+// Extends a stop of all runs to the load of which the asked agent has no record: runs that it has not heard of or cannot
+// read, the next step of a search, and the plan of `agent --publish`. It passes the stop to every member, and a member
+// confirms only after it has stopped all that it knows.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "valibot";
+import type { StopOrder } from "../core/runs/unstopped.ts";
 import type { CallNetwork, Reachable } from "../mesh/network.ts";
 import { CallTree } from "./call-tree.ts";
 import { readPlan } from "./read-plan.ts";
@@ -16,17 +19,28 @@ const CONFIRM_PER_MEMBER_MS = 15;
 const MAX_CONFIRM_MS = 10_000;
 /** Recording a stop publishes the plan, which starts load threads and copies files. A lower value would fail on a busy machine. */
 const RECORD_MS = 20_000;
+/** A member waits this long for the stop of a run that the asked agent knows. Otherwise hundreds would announce their own. */
+const GOSSIP_WAIT_MS = 300;
+const POLL_MS = 20;
 
 const REQUEST = v.object({
   options: v.object({ by: v.optional(v.string()), isGraceful: v.optional(v.boolean(), false) }),
   /** The runs that the first agent knew, and stops by itself. A request that arrives late thus ends no later search. */
   runs: v.array(v.string()),
+  /** The swarm time of the stop. Agents of 0.9 do not send it. */
+  atMs: v.optional(v.number()),
   /** If true, the member turns its own plan into a stopped run. */
   records: v.boolean(),
 });
-/** `unrecorded` is the id of the member's own plan, if later members could not learn that it has been stopped. */
-const RESPONSE = v.object({ stopped: v.array(v.string()), unrecorded: v.nullable(v.string()) });
+const RESPONSE = v.object({
+  stopped: v.array(v.string()),
+  /** The members that have not confirmed the stop of those runs. Agents of 0.9 neither send nor forward the list. */
+  unreached: v.optional(v.array(v.string())),
+  /** The id of the member's own plan, if later members could not learn that it has been stopped. */
+  unrecorded: v.nullable(v.string()),
+});
 type Response = v.InferOutput<typeof RESPONSE>;
+type Outcome = Pick<Stopped, "stopped" | "unreached">;
 
 interface Member {
   readonly id: string;
@@ -43,6 +57,9 @@ export interface PendingLoadOptions {
   /** Returns undefined for an agent that is no member, or is leaving. */
   peer(id: string): Reachable | undefined;
   hasLeft(id: string): boolean;
+  nowMs(): number;
+  /** Returns the runs that this agent knows and that `order` has yet to stop. */
+  unstopped(order: StopOrder): readonly string[];
 }
 
 export class PendingLoad {
@@ -55,6 +72,8 @@ export class PendingLoad {
   #beforeStop = new Set<string>();
   /** Maps a run that was published here to the one that it follows. A stop on another agent may come before its record does. */
   readonly #previous = new Map<string, string>();
+  /** What the latest order has done to this agent's runs. A repeated request gets the same response. */
+  #latest: { readonly order: StopOrder; readonly outcome: Promise<Outcome> } | null = null;
 
   constructor(options: PendingLoadOptions) {
     this.#options = options;
@@ -73,25 +92,30 @@ export class PendingLoad {
     if (this.#beforeStop.has(previous)) await this.#options.agent.commands.stop(run, this.#lastStop);
   }
 
-  async stop(options: StopOptions): Promise<Pick<Stopped, "stopped" | "unreached">> {
-    const { agent, name, others, hasLeft } = this.#options;
+  async stop(options: StopOptions): Promise<Outcome> {
+    const { agent, name, others, hasLeft, nowMs } = this.#options;
     const asked = others();
     const ids = asked.map(({ id }) => id);
-    const request = { options, runs: [...this.#knownRuns()], records: false };
+    const request = { options, runs: [...this.#knownRuns()], atMs: nowMs(), records: false };
     const neededMs = Math.max(MIN_CONFIRM_MS, CONFIRM_PER_MEMBER_MS * ids.length) * agent.slowdown();
     const confirmed = await this.#ask([agent.member, ...ids], request, Math.min(MAX_CONFIRM_MS, neededMs));
     // One member records each plan, so that 200 agents do not all send it to the swarm.
     const recorders = new Map<string, string>();
     for (const [id, { unrecorded }] of confirmed) if (unrecorded !== null) recorders.set(unrecorded, id);
-    const recorded = await this.#ask([...recorders.values()], { ...request, records: true }, RECORD_MS);
-    const failed = new Set(recorders.values().filter((id) => recorded.get(id)?.unrecorded !== null));
+    // A response that an agent of 0.9 has forwarded lacks `unreached`, so its member is asked again.
+    const partial = [...confirmed].filter(([, one]) => one.stopped.length > 0 && one.unreached === undefined);
+    const again = [...new Set([...recorders.values(), ...partial.map(([id]) => id)])];
+    const recorded = await this.#ask(again, { ...request, records: true }, RECORD_MS);
+    const failed = new Set(again.filter((id) => recorded.get(id)?.unrecorded !== null));
     // A member that the swarm has given up meanwhile is named too, because it may only be paused.
     const unreached = [{ id: agent.member, name }, ...asked].filter(
       ({ id }) => failed.has(id) || (!confirmed.has(id) && !hasLeft(id)),
     );
+    const responses = [...confirmed.values(), ...recorded.values()];
+    const names = [...unreached.map((member) => member.name), ...responses.flatMap((one) => one.unreached ?? [])];
     return {
-      stopped: [...confirmed.values(), ...recorded.values()].flatMap(({ stopped }) => stopped),
-      unreached: unreached.map((member) => member.name),
+      stopped: [...new Set(responses.flatMap(({ stopped }) => stopped))],
+      unreached: [...new Set(names)],
     };
   }
 
@@ -106,18 +130,35 @@ export class PendingLoad {
   }
 
   async #stopHere(request: unknown): Promise<Response> {
-    const { options, runs, records } = v.parse(REQUEST, request);
-    const { agent, planAtStart } = this.#options;
+    const { agent, planAtStart, nowMs } = this.#options;
+    const { options, runs, records, atMs = nowMs() } = v.parse(REQUEST, request);
     this.#lastStop = options;
     this.#beforeStop = this.#beforeStop.intersection(this.#knownRuns()).union(new Set(runs));
     const missed = [...this.#previous].filter(([run, previous]) => runs.includes(previous) && !runs.includes(run));
-    const stopped = (await Promise.all(missed.map(([run]) => stopIfActive(agent, run, options)))).flat();
+    const steps = await Promise.all(missed.map(([run]) => stopIfActive(agent, run, options)));
+    const ofRuns = await this.#stopRunsOnce({ atMs, isGraceful: options.isGraceful }, runs, options);
+    const [stopped, unreached] = [[...steps.flat(), ...ofRuns.stopped], [...ofRuns.unreached]];
     const own = planAtStart === null ? null : await readPlan(planAtStart);
-    if (!own?.ok || runs.includes(idAtStart(own))) return { stopped, unrecorded: null };
+    if (!own?.ok || runs.includes(idAtStart(own))) return { stopped, unreached, unrecorded: null };
     this.stopOfOwnPlan = options;
     const id = idAtStart(own);
     const early = records || this.#knownRuns().has(id) ? await stopBeforeStart(agent, own, options) : null;
-    return { stopped: [...stopped, ...(early ?? [])], unrecorded: early === null ? id : null };
+    return { stopped: [...stopped, ...(early ?? [])], unreached, unrecorded: early === null ? id : null };
+  }
+
+  #stopRunsOnce(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Outcome> {
+    if (this.#latest?.order.atMs !== order.atMs || this.#latest.order.isGraceful !== order.isGraceful)
+      this.#latest = { order, outcome: this.#stopRuns(order, known, options) };
+    return this.#latest.outcome;
+  }
+
+  /** `known` lists the runs that the asked agent stops by itself. */
+  async #stopRuns(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Outcome> {
+    const { agent, unstopped } = this.#options;
+    const isOnItsWay = (): boolean => unstopped(order).some((run) => known.includes(run));
+    for (let waitedMs = 0; waitedMs < GOSSIP_WAIT_MS && isOnItsWay(); waitedMs += POLL_MS) await sleep(POLL_MS);
+    const all = await Promise.all(unstopped(order).map((run) => agent.commands.stop(run, options)));
+    return { stopped: all.flatMap(({ stopped }) => stopped), unreached: all.flatMap(({ unreached }) => unreached) };
   }
 
   #knownRuns(): Set<string> {

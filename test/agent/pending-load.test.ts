@@ -27,7 +27,7 @@ function swarmOf(...plans) {
       publish: async () => member.published ?? { ok: true },
       async stop(run) {
         states.set(run, "stopped");
-        return { stopped: [run] };
+        return { stopped: [run], unreached: member.unreached ?? [] };
       },
     };
     const network = {
@@ -44,6 +44,8 @@ function swarmOf(...plans) {
       others,
       peer,
       hasLeft: () => false,
+      nowMs: () => performance.now(),
+      unstopped: () => [...states.keys()].filter((run) => states.get(run) === "running"),
     });
     void member.pending.serve();
     return member;
@@ -63,6 +65,34 @@ it("a stop ends the next step on another agent, whichever comes first, but no la
     ["early", "late", "next"].map((run) => states.get(run)),
     ["stopped", "stopped", "scheduled"],
   );
+});
+
+it("a member stops a run that the asked agent does not know, and passes on who has not confirmed that", async () => {
+  const [asked, other] = swarmOf(null, null);
+  other.states.set("unknown", "running");
+  other.unreached = ["cut-off"];
+  assert.deepEqual(await asked.pending.stop({}), { stopped: ["unknown"], unreached: ["cut-off"] });
+  assert.equal(other.states.get("unknown"), "stopped");
+});
+
+it("a member stops a run itself if the record of the stop does not arrive", async () => {
+  const [asked, other] = swarmOf(null, null);
+  asked.states.set("known", "stopped");
+  other.states.set("known", "running");
+  await asked.pending.stop({});
+  assert.equal(other.states.get("known"), "stopped");
+});
+
+it("a member is asked again if its response has lost the unreached members on its way", async () => {
+  const [asked, other] = swarmOf(null, null);
+  other.states.set("unknown", "running");
+  other.unreached = ["cut-off"];
+  const { respond } = other;
+  other.respond = async (bytes) => {
+    other.respond = respond;
+    return Buffer.from(JSON.stringify({ ...JSON.parse(await respond(bytes)), unreached: undefined }));
+  };
+  assert.deepEqual(await asked.pending.stop({}), { stopped: ["unknown"], unreached: ["cut-off"] });
 });
 
 it("a stop through an agent without --publish reaches all that have it, and one records it", async () => {
