@@ -233,6 +233,9 @@ export type Effect =
   | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
   /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
   | { readonly kind: "release"; readonly run: RunId }
+  /** The shell fetches the files of a run that waits for its turn, and keeps them until `dropFiles`. */
+  | { readonly kind: "keepFiles"; readonly run: RunId; readonly plan: Plan }
+  | { readonly kind: "dropFiles"; readonly run: RunId }
   /**
    * The shell writes this state to disk before it executes the next effect. If the write fails, it invalidates the old
    * file.

@@ -619,6 +619,11 @@ export const BATCH_CHARACTERS = 1024 * 1024;
 
 /** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
 export const NOT_AFTER_GRACE_MS = 3_600_000;
+/**
+ * A queued run may wait this much longer, which is a week. Less would not outlast a long soak test. More would keep its
+ * signed permit valid for longer.
+ */
+export const MAX_QUEUE_WAIT_MS = 7 * 86_400_000;
 
 /** Error texts are cut to this length: why a setup or teardown failed, a run was aborted, or an agent is not ready. */
 export const MAX_REASON_LENGTH = 2000;

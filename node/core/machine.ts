@@ -13,6 +13,7 @@ import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
+import { Queue } from "./control/queue.ts";
 import { QuorumGate } from "./control/quorum-gate.ts";
 import { THREADS_QUERY, ThreadStart } from "./control/thread-start.ts";
 import { WeightController } from "./control/weight-controller.ts";
@@ -64,6 +65,7 @@ export class SwarmMachine {
   readonly #gossip: Gossip;
   readonly #olderPeers: OlderPeers;
   readonly #publisher: Publisher;
+  readonly #queue: Queue;
   readonly #quorumGate: QuorumGate;
   readonly #abortMonitor: AbortMonitor;
   readonly #results: Results;
@@ -94,7 +96,9 @@ export class SwarmMachine {
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
     const isReady = (run: RunId): boolean =>
-      run === THREADS_QUERY ? this.#threadStart.areThreadsStarting() : this.#phases.answer(run, this.#nowMs);
+      run === THREADS_QUERY
+        ? this.#threadStart.areThreadsStarting()
+        : this.#queue.answer(run, this.#nowMs) || this.#phases.answer(run, this.#nowMs);
     const roundTripMs = (): number => this.#roundTripMs;
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, isReady, toolFieldsOf);
     this.runs = new Runs((run) => {
@@ -112,27 +116,20 @@ export class SwarmMachine {
     this.#publisher = new Publisher(startLeadMs, this.runs, this.#membership);
     this.#quorumGate = new QuorumGate(this.#membership, this.#results, startsCold);
     const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
-    this.#threadStart = new ThreadStart({
-      out: this.#out,
-      runs: this.runs,
-      membership: this.#membership,
-      startsCold,
-      isPrepared,
-    });
+    const parts = { out: this.#out, runs: this.runs, membership: this.#membership, results: this.#results };
+    this.#threadStart = new ThreadStart({ ...parts, startsCold, isPrepared });
     this.#abortMonitor = new AbortMonitor(this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
       this.#phases.segmentsOf(run, this.#nowMs),
     );
+    this.#queue = new Queue({ ...parts, assignments: this.#assignments });
     this.#phases = new Phases({
+      ...parts,
       self: self.id,
       node,
       startLeadMs,
-      out: this.#out,
-      runs: this.runs,
-      membership: this.#membership,
-      results: this.#results,
       amend: (run, change) => this.#assignments.announce([this.#publisher.amend(run, change, this.#nowMs)]),
       reassign: () => this.#assignments.assignAll(this.#nowMs),
       isMoving: (run, scenario) => this.#assignments.handovers.isMoving(run, scenario),
@@ -500,6 +497,7 @@ export class SwarmMachine {
     for (const run of this.#abortMonitor.due(this.#nowMs))
       if (!this.#results.shouldSkipGather(run.spec.id, this.#nowMs))
         this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
+    this.#queue.turn(this.#nowMs);
     this.#phases.turn(this.#nowMs);
     const wasAtMs = this.#leaving.atMs();
     const { handovers, decisions } = this.#assignments;
@@ -525,6 +523,7 @@ export class SwarmMachine {
       handovers.nextMs(this.#nowMs),
       decisions.nextMs(),
       this.#publisher.nextMs(this.#nowMs),
+      this.#queue.nextMs(),
       this.#phases.nextMs(),
       this.#time.swarmMs(this.#quorumGate.nextLocalMs()),
     );

@@ -66,13 +66,17 @@ export interface RunSpec {
 export interface RunControl {
   readonly sequence: number;
   readonly author: MemberId;
-  /** The start time is null while the run waits for `start.minAgents`, for its files or for its setup. */
+  /** The start time is null while the run waits for `start.minAgents`, its turn, its files or its setup. */
   readonly startAtMs: number | null;
   /**
    * The swarm whose members generate the run's load. It is set with the start time, or earlier if the run needs
    * preparation, so that a minority that is cut off during the preparation cannot start the run too.
    */
   readonly lineage: LineageId | null;
+  /** A queued run's place in the order of turns (runs/queue-record.ts). Absent until a member has given it one. */
+  readonly place?: number;
+  /** When a queued run got its turn. */
+  readonly turnAtMs?: number;
   readonly stopAtMs: number | null;
   readonly stopReason: StopReason | null;
   /**

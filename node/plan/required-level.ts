@@ -56,6 +56,7 @@ const FEATURES: readonly Feature[] = [
     level: 9,
     isUsedBy: (plan) => usesPackages(plan) && plan.thresholds.some(({ tags }) => "call" in tags),
   },
+  { name: "start.queue", level: 9, isUsedBy: (plan) => plan.start.queue === true },
 ];
 
 export interface RequiredLevel {

@@ -43,7 +43,8 @@ export interface Plan extends Traits {
   readonly name: string;
   /** The origins that the plan may contact, as `scheme://host:port`. */
   readonly targets: readonly string[];
-  readonly start: { readonly minAgents: number; readonly delayMs: number };
+  /** With `queue`, the run waits until the runs that were published before it are over. */
+  readonly start: { readonly minAgents: number; readonly delayMs: number; readonly queue?: true };
   /** Decides whether agents that see no majority stop their load, or continue and possibly exceed the planned rate. */
   readonly onMinority: OnMinority;
   /** The load is divided among these zones, which are sorted by name. Agents in other zones send no load. */

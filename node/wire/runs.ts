@@ -102,6 +102,8 @@ function controlFromWire(wire: Loose): RunControl {
   const stopAtMs = timeMs(wire, "stopAtMs") || null;
   if ((stopAtMs === null) !== (stopReason === null)) throw invalid("a stop needs both its time and its reason");
   const interruptedAtMs = timeMs(wire, "interruptedAtMs");
+  const [place, turnAtMs] = [timeMs(wire, "place"), timeMs(wire, "turnAtMs")];
+  if (turnAtMs > 0 && place === 0) throw invalid("a run has had its turn without a place in the queue");
   const scaling = message(wire, "scaling");
   const decisions = messages(wire, "decisions").map(decisionFromWire);
   const actions = messages(wire, "actions").map((one) => ({
@@ -116,6 +118,8 @@ function controlFromWire(wire: Loose): RunControl {
     lineage: text(wire, "lineage") || null,
     stopAtMs,
     stopReason,
+    ...(place > 0 && { place }),
+    ...(turnAtMs > 0 && { turnAtMs }),
     ...(interruptedAtMs > 0 && { interruptedAtMs }),
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),
     ...(decisions.length > 0 && { decisions }),

@@ -15,7 +15,7 @@ import { RangeTable } from "../../node/plan/schedule/range-table.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import { hasFollowers } from "../../node/plan/schedule/sequence.ts";
 import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
-import type { Executor } from "../../node/plan/types.ts";
+import type { Executor, Plan } from "../../node/plan/types.ts";
 import type { SharedClock } from "../../node/timing/clock.ts";
 import type { EventQueue } from "../base/queue.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
@@ -35,8 +35,10 @@ export const FIXED_ITERATION_MS = 250;
 /** Gives each agent `threads` load threads. */
 export interface Threading {
   readonly threads: number;
-  /** The iterations of VU v last `iterationMs[v mod length]`. A function gets the iteration's start. */
-  readonly iterationMs: readonly number[] | ((atMs: number) => number);
+  /** The iterations of VU v last `iterationMs[v mod length]`. A function gets the iteration's start and plan. */
+  readonly iterationMs: readonly number[] | ((atMs: number, plan: Plan) => number);
+  /** If true, the target's `spans` of every run last as long as its iterations could have sent requests. */
+  readonly notesSpans?: boolean;
   /** Each iteration begins by computing for this long, during which its thread does nothing else. */
   readonly cpuMs?: number;
   /** Replaces the simulated iterations. The threads then watch the target, and report only what they have recorded. */
@@ -138,7 +140,7 @@ export class Threads {
       thread,
       context,
       durationMsOf: (vu) =>
-        typeof durations === "function" ? durations(EPOCH_MS + thread.nowMs) : durations[vu % durations.length]!,
+        typeof durations === "function" ? durations(EPOCH_MS + thread.nowMs, plan) : durations[vu % durations.length]!,
       cpuMs: () => threading?.cpuMs ?? (1000 * this.all.length) / this.maxPerSecond,
       send: (k, atMs) => {
         const number = pool?.kind === "sequence" ? takeRow(table!, start) : k;
@@ -149,13 +151,13 @@ export class Threads {
         return number >= 0;
       },
       onCutShort: (leftMs) => target.cutShort(leftMs),
-      onRun: isLasting || hasFollowers(plan) ? onRun : null,
+      onRun: isLasting || hasFollowers(plan) || threading?.notesSpans ? onRun : null,
     };
     return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release: () => {} };
   }
 }
 
-function usualMs(executor: Executor): number {
+export function usualMs(executor: Executor): number {
   if ("curve" in executor) return ARRIVAL_ITERATION_MS;
   return hasFixedIterations(executor) ? FIXED_ITERATION_MS : VU_ITERATION_MS;
 }

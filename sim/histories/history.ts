@@ -4,12 +4,14 @@
 import { Random } from "../base/random.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
 import { type DrawnPlan, drawPlan } from "./plans.ts";
+import { drawQueuedPlan } from "./queued-plans.ts";
 
 /**
  * In `calm` histories agents only join and leave. `crash` adds crashes, `cut` adds partitions and stalls, and in
  * `apart` two swarms meet. In `restart` histories, most agents may be killed at once and keep their state directory.
+ * In `queue` histories, most runs wait for their turn, clocks may be minutes off, and any fault may happen.
  */
-export const KINDS = ["calm", "crash", "cut", "apart", "restart"] as const;
+export const KINDS = ["calm", "crash", "cut", "apart", "restart", "queue"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export type Action =
@@ -76,6 +78,7 @@ const FAULTS: { readonly [K in Kind]: readonly Fault[] } = {
   cut: ["join", "join", "leave", "crash", "restart", "partition", "partition", "pause", "slow"],
   apart: ["join", "join", "leave", "partition"],
   restart: ["join", "leave", "resume", "resume", "resume", "partition", "pause"],
+  queue: ["join", "join", "join", "leave", "crash", "restart", "resume", "unplug", "partition", "partition", "pause"],
 };
 
 /** Generates the history of a seed. `without` holds the numbers of the actions to omit. */
@@ -83,8 +86,8 @@ export function drawHistory(kind: Kind, seed: number, without: ReadonlySet<numbe
   const random = new Random(seed ^ 0x415706);
   const agents = 2 + random.below(7);
   const apart = kind === "apart" ? 1 + random.below(4) : 0;
-  const skewMs = random.next() < 0.4 ? 200 : 0;
-  const actions = [...drawRuns(random), ...drawStopsAndQueries(random)];
+  const skewMs = kind === "queue" ? random.pick([0, 200, 5000, 180_000]) : random.next() < 0.4 ? 200 : 0;
+  const actions = [...(kind === "queue" ? drawQueue(random) : drawRuns(random)), ...drawStopsAndQueries(random)];
   for (let i = random.below(7); i > 0; i--) actions.push(...drawFault(random.pick(FAULTS[kind]), random));
   if (kind === "apart") actions.push(timed({ kind: "merge" }, random));
   const inOrder = actions.sort((a, b) => a.atMs - b.atMs).map((one, index) => ({ ...one, number: index + 1 }));
@@ -107,6 +110,18 @@ function drawRuns(random: Random): Unnumbered[] {
     const on = random.pick(["any", "any", "any", "any", "any", "any", "any", "newest", "newest", "leaver"] as const);
     return timed({ kind: "publish", drawn, key, on }, random);
   });
+}
+
+/** Draws two to seven publish actions. Some happen at the same moment, and some on an agent that has just started. */
+function drawQueue(random: Random): Unnumbered[] {
+  let atMs = 0;
+  return Array.from({ length: 2 + random.below(6) }, (_, i): Unnumbered[] => {
+    const on = random.pick(["any", "any", "any", "any", "any", "any", "any", "any", "newest", "leaver"] as const);
+    const publish = timed({ kind: "publish", drawn: drawQueuedPlan(`plan-${i}`, random), key: null, on }, random);
+    if (i === 0 || random.next() < 0.6) atMs = publish.atMs;
+    const join = on === "newest" ? [{ ...timed({ kind: "join" }, random), atMs }] : [];
+    return [...join, { ...publish, atMs }];
+  }).flat();
 }
 
 function drawStopsAndQueries(random: Random): Unnumbered[] {

@@ -12,12 +12,15 @@
 // - An agent whose host clock was paused may keep a wrong swarm time, and a second then holds more than the rate.
 
 import type { RunId, RunRecord } from "../../node/core/records.ts";
+import { needsPreparation } from "../../node/core/runs/phase-record.ts";
 import { endAtMs } from "../../node/core/runs/run-record.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
+import { sequenceMetric } from "../agent/recorded.ts";
 import { differenceFromRecorded } from "../checks/recorded-results.ts";
 import type { Execution, Run } from "./run.ts";
+import { isLostWithItsSwarm, TURN_CHECKS } from "./turns.ts";
 
 export interface Finding {
   /** The name of the violated guarantee, which is usually a key of `SWARM_CHECKS` or `RUN_CHECKS`. */
@@ -67,9 +70,10 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
     return worstMs <= REPLY_MS ? null : `after ${worstMs} ms`;
   },
   begins: ({ record }, { state }, { world }) => {
-    const { minAgents } = record.spec.plan.start;
+    const { minAgents, queue } = record.spec.plan.start;
     const agents = world.running().length;
-    return state !== "scheduled" || agents < minAgents
+    // "starts once" judges queued runs.
+    return state !== "scheduled" || queue || agents < minAgents
       ? null
       : `waits for ${minAgents} agents, and there are ${agents}`;
   },
@@ -83,6 +87,7 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
   "never more": neverMore,
   "in full": inFull,
   stops,
+  ...TURN_CHECKS,
 };
 
 export function checkHistory(execution: Execution): Finding[] {
@@ -133,14 +138,22 @@ function isIterations({ drawn }: Run): boolean {
   return hasFixedIterations(drawn.plan.scenarios[0]!.executor);
 }
 
-function unknown({ record: { spec } }: Run, execution: Execution): Verdict {
-  const author = execution.world.find(spec.author)!;
+function unknown(run: Run, execution: Execution): Verdict {
+  // A run of another swarm has a summary only if it has results, and a run that waited for its agents may have none.
+  if (needsPreparation(run.record.spec) && isLostWithItsSwarm(run, execution)) return null;
+  const author = execution.world.find(run.record.spec.author)!;
   return author.isRunning || execution.disturbances.length === 0 ? "no agent knows the run" : null;
 }
 
-function sameSummary({ replies }: Run, summary: Summary, execution: Execution): Verdict {
+function sameSummary({ replies, record }: Run, summary: Summary, execution: Execution): Verdict {
   const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
-  if (other === undefined) return differenceFromRecorded(summary, execution.world.agents);
+  if (other === undefined) {
+    const { agents } = execution.world;
+    // An agent also reports that it is not ready, or on a setup or teardown, although its engine has recorded nothing.
+    const withLoad = agents.filter(({ index }) => sequenceMetric(index) in summary.metrics).length;
+    const withoutLoad = needsPreparation(record.spec) ? Math.max(0, summary.agents.reported - withLoad) : 0;
+    return differenceFromRecorded(summary, agents, withoutLoad);
+  }
   if (other.summary === null) return "some agents do not know the run";
   const keys = Object.keys(summary) as (keyof Summary)[];
   const pairs = keys.map((key) => [key, JSON.stringify(summary[key]), JSON.stringify(other.summary![key])] as const);
@@ -159,6 +172,7 @@ function falseEnds(run: Run, { state }: Summary, execution: Execution): Verdict 
   const hasTwin = execution.runs.some(
     ({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash,
   );
+  if (state === "aborted" && run.drawn.lacksFiles) return null;
   const isFalse =
     state === "aborted" ? !mayBeMore(run, execution) : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
   return isFalse ? `${state} without cause` : null;
@@ -216,7 +230,9 @@ function inFull(run: Run, summary: Summary, execution: Execution): Verdict {
   const { state, iterations } = summary;
   const record = recordOf(run, execution);
   if (state !== "finished" || record === undefined || mayBeMore(run, execution)) return null;
-  const [fromMs, untilMs] = [record.control.startAtMs! - EPOCH_MS, endAtMs(record) - EPOCH_MS];
+  const startAtMs = record.control.startAtMs!;
+  const fromMs = execution.shells.startsMs.get(run.id)?.get(startAtMs) ?? startAtMs - EPOCH_MS;
+  const untilMs = fromMs + endAtMs(record) - startAtMs;
   if (disturbances.some((one) => one.fromMs <= untilMs + CLOCKS_MS && fromMs <= one.untilMs + AFTERMATH_MS))
     return null;
   const came = arrivals.distinct(run.id);

@@ -1,8 +1,8 @@
 // Implements `npm run sim:histories`, which executes random histories of runs and faults and reports violated
 // guarantees.
 //
-// The kinds are calm (joins and leaves), crash, cut (partitions and pauses), apart (two swarms meet) and restart (most
-// agents restart with their state). invariants.ts lists the known defects that are tolerated.
+// The kinds are calm (joins and leaves), crash, cut (partitions and pauses), apart (two swarms meet), restart (most
+// agents restart with their state) and queue (runs take turns). invariants.ts lists the known defects that are tolerated.
 
 import process from "node:process";
 import { parseArgs } from "node:util";

@@ -12,6 +12,10 @@ export interface DrawnPlan {
   readonly planned: number;
   /** The maximum number of iterations that the plan starts in any second. */
   readonly perSecond: number;
+  /** How long an iteration takes, if that is longer than usual. */
+  readonly iterationMs?: number;
+  /** This is set if no agent can prepare the run. */
+  readonly lacksFiles?: true;
 }
 
 /** A simulated VU starts this many iterations per second. */
@@ -19,9 +23,11 @@ const ITERATIONS_PER_VU_SECOND = 4;
 /** Without faults, a plan with fixed iterations needs at most this fraction of its maximum duration. */
 const MAX_DURATION_FRACTION = 0.6;
 
-export function drawPlan(name: string, random: Random): DrawnPlan {
-  const seconds = 2 + random.below(25);
-  const drawn = random.next() < 0.7 ? drawRate(seconds, random) : drawIterations(seconds, random);
+const USUAL_SIZE = { maxSeconds: 26, maxRate: 200 };
+
+export function drawPlan(name: string, random: Random, { maxSeconds, maxRate } = USUAL_SIZE): DrawnPlan {
+  const seconds = 2 + random.below(maxSeconds - 1);
+  const drawn = random.next() < 0.7 ? drawRate(seconds, maxRate, random) : drawIterations(seconds, random);
   const base = constantRate(name, 1, seconds);
   const plan: Plan = {
     ...base,
@@ -42,8 +48,8 @@ interface Load {
   readonly perSecond: number;
 }
 
-function drawRate(seconds: number, random: Random): Load {
-  const rate = Math.round(random.between(40, 200));
+function drawRate(seconds: number, maxRate: number, random: Random): Load {
+  const rate = Math.round(random.between(40, maxRate));
   const isRising = random.next() < 0.2;
   const stages = [{ durationMs: seconds * 1000, targetPerSecond: rate }];
   return {

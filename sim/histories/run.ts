@@ -2,9 +2,11 @@
 
 import type { Reply } from "../../node/core/events.ts";
 import type { RunId, RunRecord } from "../../node/core/records.ts";
-import { isActive } from "../../node/core/runs/run-record.ts";
+import { isUnfinished } from "../../node/core/runs/run-record.ts";
+import type { Plan } from "../../node/plan/types.ts";
 import type { Agent } from "../agent/agent.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
+import { usualMs } from "../agent/threads.ts";
 import { Random } from "../base/random.ts";
 import { querySummaries, type SummaryReply } from "../checks/summary-queries.ts";
 import { VIEW_POLL_MS, ViewWatch } from "../checks/view-watch.ts";
@@ -14,6 +16,7 @@ import { Arrivals } from "./arrivals.ts";
 import { type Action, type History, HISTORY_MS, type TimedAction } from "./history.ts";
 import type { DrawnPlan } from "./plans.ts";
 import { Requests } from "./requests.ts";
+import { Shells } from "./shells.ts";
 
 const SETTLE_MS = 6000;
 /** Two swarms that are still separate are merged this long after the last action. */
@@ -43,6 +46,9 @@ export interface Run {
   readonly drawn: DrawnPlan;
   /** The run's record at the time it was published. */
   readonly record: RunRecord;
+  /** When the run was published, and whether that agent was a member of a swarm with others. */
+  readonly publishedMs: number;
+  readonly wasOnMember: boolean;
   /**
    * The lineages that may each start this run. There are several if separate swarms received it under the same key, or
    * if isolated agents that knew the run founded their own swarm before it began.
@@ -57,11 +63,14 @@ export interface Execution {
   readonly history: History;
   readonly world: World;
   readonly arrivals: Arrivals;
+  readonly shells: Shells;
   readonly views: ViewWatch;
   readonly runs: readonly Run[];
   /** The kinds of the replies to publish requests that were refused. */
   readonly refusals: readonly Reply["kind"][];
   readonly disturbances: readonly Disturbance[];
+  /** The times at which agents were told to leave. */
+  readonly leavesMs: readonly number[];
   /** True if all runs ended within the time limit. */
   readonly allEnded: boolean;
   readonly timeline: readonly Line[];
@@ -76,16 +85,29 @@ class HistoryRunner {
   readonly #requests = new Requests();
   readonly #world: World;
   readonly #arrivals: Arrivals;
+  readonly #shells: Shells;
   readonly #views: ViewWatch;
   readonly #runs = new Map<RunId, Run>();
   readonly #refusals: Reply["kind"][] = [];
   readonly #disturbances: Disturbance[] = [];
+  readonly #leavesMs: number[] = [];
   readonly #timeline: Line[] = [];
 
   constructor(history: History) {
-    const { seed, skewMs } = history;
+    const { kind, seed, skewMs, actions } = history;
+    const plans = actions.flatMap(({ action }) => (action.kind === "publish" ? [action.drawn] : []));
+    const drawnOf = (name: string): DrawnPlan | undefined => plans.find(({ plan }) => plan.name === name);
+    const iterationMs = (_: number, { name, scenarios }: Plan): number =>
+      drawnOf(name)?.iterationMs ?? usualMs(scenarios[0]!.executor);
     this.#history = history;
-    this.#world = new World(seed, { make: this.#requests.make, skewMs, driftPpm: skewMs > 0 ? DRIFT_PPM : 0 });
+    this.#shells = new Shells(seed, drawnOf);
+    this.#world = new World(seed, {
+      make: this.#requests.make,
+      skewMs,
+      driftPpm: skewMs > 0 ? DRIFT_PPM : 0,
+      phaseEffect: (agent, effect) => this.#shells.take(this.#world, agent, effect),
+      ...(kind === "queue" && { threading: { threads: 2, iterationMs, notesSpans: true } }),
+    });
     this.#arrivals = new Arrivals(this.#world.target);
     this.#views = new ViewWatch(this.#world);
   }
@@ -109,10 +131,12 @@ class HistoryRunner {
       history: this.#history,
       world: this.#world,
       arrivals: this.#arrivals,
+      shells: this.#shells,
       views: this.#views,
       runs: [...this.#runs.values()],
       refusals: this.#refusals,
       disturbances: this.#disturbances,
+      leavesMs: this.#leavesMs,
       allEnded,
       timeline: this.#timeline,
     };
@@ -137,14 +161,14 @@ class HistoryRunner {
     }
   }
 
-  /** Returns true if any agent has a run that has a start time and has not ended. */
+  /** Returns true if any agent has a run that has a start time or is queued, and has not ended. */
   #hasActiveRun(): boolean {
     return this.#world.running().some(({ id, clock, engine }) => {
       const nowMs = clock.at(this.#world.elapsedMs) + engine.offsetMs;
-      return this.#world
-        .agent(id)
-        .runs.all()
-        .some((run) => run.control.startAtMs !== null && isActive(run, nowMs));
+      const { runs } = this.#world.agent(id);
+      const isDue = (run: RunRecord): boolean =>
+        run.control.startAtMs !== null || (run.spec.plan.start.queue === true && runs.isOurs(run));
+      return runs.all().some((run) => isDue(run) && isUnfinished(run, nowMs));
     });
   }
 
@@ -173,7 +197,7 @@ class HistoryRunner {
       case "unplug":
         if (able.length <= MIN_AGENTS) return;
         this.#log(`${action.kind}: agent ${on.index}`);
-        if (action.kind === "leave") return this.#world.leave(on.id);
+        if (action.kind === "leave") return this.#leave(on);
         this.#disturb("crash", 0);
         return this.#world[action.kind](on.id);
       case "pause":
@@ -189,19 +213,25 @@ class HistoryRunner {
   #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Action, { kind: "publish" }>): void {
     const on = which === "newest" ? able.at(-1)! : any;
     const leaves = which === "leaver" && able.length > MIN_AGENTS;
-    if (leaves) this.#world.leave(on.id);
+    if (leaves) this.#leave(on);
     this.#requests.publish(this.#world, on.id, drawn.plan, key, (reply) => {
       if (reply.kind !== "published") return void this.#refusals.push(reply.kind);
       const { run: record, created } = reply;
       const { id } = record.spec;
       const where = `agent ${on.index}${leaves ? ", which is leaving" : ""}`;
       this.#log(`${drawn.plan.name} is published on ${where}: ${created ? "new" : "known"} run ${id}`);
-      const { lineage } = this.#world.agent(on.id).view();
+      const { lineage, members } = this.#world.agent(on.id).view();
+      const origin = { publishedMs: this.#world.elapsedMs, wasOnMember: members.length > 1 && members.includes(on.id) };
       const known = this.#runs.get(id);
       if (known === undefined)
-        this.#runs.set(id, { id, drawn, record, lineages: new Set([lineage]), stopsMs: [], replies: [] });
+        this.#runs.set(id, { id, drawn, record, ...origin, lineages: new Set([lineage]), stopsMs: [], replies: [] });
       else if (created) known.lineages.add(lineage);
     });
+  }
+
+  #leave({ id }: Agent): void {
+    this.#leavesMs.push(this.#world.elapsedMs);
+    this.#world.leave(id);
   }
 
   #stop(on: Agent, which: RunId): void {
@@ -209,7 +239,7 @@ class HistoryRunner {
     this.#requests.stop(this.#world, on.id, which, (reply) => {
       if (reply.kind !== "stopped") return;
       this.#log(`agent ${on.index} stops ${reply.runs.join(" ") || "nothing"}`);
-      for (const id of reply.runs) this.#runs.get(id)?.stopsMs.push(atMs);
+      for (const id of [...reply.runs, ...(reply.draining ?? [])]) this.#runs.get(id)?.stopsMs.push(atMs);
     });
   }
 

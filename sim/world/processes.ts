@@ -210,6 +210,8 @@ export class Processes {
         agent.stableState = effect.state;
         return;
       case "joinPostponed":
+      case "keepFiles":
+      case "dropFiles":
         return;
       case "reply": {
         const then = this.replyCallbacks.get(effect.token);

@@ -49,6 +49,8 @@ interface Preparation {
 export class Preparations {
   readonly #options: PreparationOptions;
   readonly #runs = new Map<string, Preparation>();
+  /** The runs whose files are kept while they wait for their turn. */
+  readonly #queued = new Map<string, { readonly dropped: AbortController; readonly sinceMs: number }>();
 
   constructor(options: PreparationOptions) {
     this.#options = options;
@@ -78,6 +80,22 @@ export class Preparations {
     return this.#options.files.prepare(plan);
   }
 
+  /** Fetches the files of a queued run. They are claimed under a name of their own, which a release leaves alone. */
+  keepFiles(run: string, plan: Plan): void {
+    const { store, files } = this.#options;
+    const [dropped, refs] = [new AbortController(), Object.values(plan.files ?? {})];
+    this.#queued.set(run, { dropped, sinceMs: performance.now() });
+    store.claim(`queued ${run}`, refs);
+    // If there is no room now, the preparation tries again, and reports what is wrong.
+    if (files.sizeRefusalOf(plan) === null) files.fetch(refs, dropped.signal).catch(() => {});
+  }
+
+  dropFiles(run: string): void {
+    this.#queued.get(run)?.dropped.abort();
+    this.#queued.delete(run);
+    this.#options.store.release(`queued ${run}`);
+  }
+
   begin(run: string, wanted: Wanted): void {
     if (this.#runs.has(run)) return;
     const preparation = { released: new AbortController(), inputs: NO_INPUTS };
@@ -102,6 +120,7 @@ export class Preparations {
 
   close(): void {
     for (const run of this.#runs.keys()) this.release(run);
+    for (const run of this.#queued.keys()) this.dropFiles(run);
   }
 
   async #untilReady(run: string, wanted: Wanted, preparation: Preparation): Promise<void> {
@@ -142,7 +161,10 @@ export class Preparations {
     // The peer's code is not even fetched: no permit covers it, and the agents that had it may be gone.
     const used = { ...plan.files, ...(ownCode && { [bundleOf(plan)!]: ownCode }) };
     const refs = Object.values(used);
-    const slow = setTimeout(() => refuse("it is still fetching the files of the run"), SLOW_FETCH_MS);
+    // The time in the queue counts, so that a run whose files are gone does not hold up the next.
+    const soughtMs = performance.now() - (this.#queued.get(run)?.sinceMs ?? performance.now());
+    const timeoutMs = Math.max(RETRY_MS, SLOW_FETCH_MS - soughtMs);
+    const slow = setTimeout(() => refuse("it is still fetching the files of the run"), timeoutMs);
     await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
     store.settle(refs);
     const entries = Object.entries(used).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);

@@ -43,6 +43,10 @@ export class RunWork {
         return void this.#runPhase(effect);
       case "cancelPhase":
         return this.#phases.get(`${effect.phase} ${run}`)?.abort();
+      case "keepFiles":
+        return preparations.keepFiles(run, effect.plan);
+      case "dropFiles":
+        return preparations.dropFiles(run);
       case "release":
         preparations.release(run);
         return released(run);

@@ -16,7 +16,10 @@ import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { SwarmClock } from "./clock.ts";
 import { toolFieldsOf } from "./tools.ts";
 
-export type RunEffect = Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>;
+export type RunEffect = Extract<
+  Effect,
+  { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" | "keepFiles" | "dropFiles" }
+>;
 
 export interface ShellOptions {
   readonly self: SelfDescription;
@@ -216,6 +219,8 @@ export class Shell implements NetworkEvents {
       case "runPhase":
       case "cancelPhase":
       case "release":
+      case "keepFiles":
+      case "dropFiles":
         return this.#options.runEffect(effect);
       case "store":
         return this.#options.store?.(effect.state);

@@ -109,6 +109,11 @@ export class Assignments {
     this.#runs.takeForgotten(forgotten, nowMs);
   }
 
+  /** Returns whether this agent's engine was ever given the run. */
+  wasAssigned(run: RunId): boolean {
+    return this.#startsMs.has(run);
+  }
+
   /** Spreads a run in which a load thread of this agent is overloaded, if that can help. */
   spread(id: RunId, nowMs: number): void {
     const { agreement, self } = this.#membership;

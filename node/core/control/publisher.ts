@@ -11,6 +11,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { LineageId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
+import { nextPlace } from "../runs/queue-record.ts";
 import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
@@ -58,6 +59,17 @@ export class Publisher {
     // A plan that waits for more agents also waits for their zones.
     const zones = this.#membership.agreement.view.size < plan.start.minAgents ? [] : this.#missingZones(plan);
     if (zones.length > 0) return { kind: "missingZones", zones };
+    // An agent that was never admitted cannot know whether the swarm still has members, or what its time is. It sets no
+    // start time and no place, and leaves that to a member that sees a majority.
+    const isSettled =
+      stays &&
+      !this.#leavesAlone() &&
+      this.#membership.agreement.chain.remembers(this.#membership.self) &&
+      nowMs >= this.#mayStartMs();
+    const control =
+      isSettled && this.#hasEnoughAgents(input)
+        ? firstControl(this.#membership.self, needsPreparation(input) ? null : startAtMs, this.#lineage())
+        : firstControl(this.#membership.self, null, null);
     const record: RunRecord = {
       spec: {
         id,
@@ -70,16 +82,7 @@ export class Publisher {
         ...(permit === undefined ? {} : { permit }),
         ...(level === undefined ? {} : { level }),
       },
-      // An agent that was never admitted cannot know whether the swarm still has members. It sets no start time, and
-      // leaves that to a member that sees a majority.
-      control:
-        stays &&
-        !this.#leavesAlone() &&
-        this.#membership.agreement.chain.remembers(this.#membership.self) &&
-        nowMs >= this.#mayStartMs() &&
-        this.#hasEnoughAgents(input)
-          ? firstControl(this.#membership.self, needsPreparation(input) ? null : startAtMs, this.#lineage())
-          : firstControl(this.#membership.self, null, null),
+      control: isSettled && plan.start.queue ? { ...control, ...this.#placed(nowMs) } : control,
     };
     return { kind: "published", run: record, created: true };
   }
@@ -161,6 +164,7 @@ export class Publisher {
       spec: { plan, notAfterMs },
       control: { startAtMs },
     } = run;
+    if (plan.start.queue && run.control.place === undefined) return this.#placed(nowMs);
     const isWaiting = startAtMs === null;
     // Duplicates that have not started yet are not handled here. Every agent withdraws those in `Assignments`.
     if (isWaiting ? !this.#hasEnoughAgents(run.spec) : nowMs < startAtMs) return null;
@@ -193,6 +197,10 @@ export class Publisher {
   /** Returns true if this agent is the only member and is leaving. It then starts no run, but may pass one on to a peer. */
   #leavesAlone(): boolean {
     return this.#membership.own().state === "left" && this.#membership.agreement.view.size === 1;
+  }
+
+  #placed(nowMs: number): Pick<RunControl, "place"> {
+    return { place: nextPlace(this.#runs.unfinished(nowMs), nowMs) };
   }
 
   #lineage(): LineageId {

@@ -164,7 +164,12 @@ export class Director {
       const isLate = nowMs >= (this.#awaited?.sinceMs ?? nowMs) + PREPARE_TIMEOUT_MS;
       return isLate ? aborted({ cause: "unready", reason }, nowMs) : null;
     }
-    if (ready.size < plan.start.minAgents) return null;
+    if (ready.size < plan.start.minAgents) {
+      // A queued run does not wait for agents that have refused it, because that would hold up the next.
+      const reason = `only ${ready.size} agents can run it, and it needs ${plan.start.minAgents}`;
+      const isHopeless = plan.start.queue === true && preparing === 0 && view.size >= plan.start.minAgents;
+      return isHopeless ? aborted({ cause: "unready", reason }, nowMs) : null;
+    }
     this.#hasQuorumSinceMs = Math.min(this.#hasQuorumSinceMs, nowMs);
     if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + (plan.stragglerMs ?? STRAGGLER_MS)) return null;
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)

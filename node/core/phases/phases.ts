@@ -15,6 +15,7 @@ import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation, neverReady } from "../runs/phase-record.ts";
+import { awaitsTurn } from "../runs/queue-record.ts";
 import { renewalDueMs, withAttempt } from "../runs/renewal-record.ts";
 import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -201,7 +202,7 @@ export class Phases {
     for (const run of runs.all()) {
       const { id, planHash } = run.spec;
       const known = this.#tracked.get(id)?.participant ?? null;
-      const isWanted = needsPreparation(run.spec) && runs.isOurs(run) && isUnfinished(run, nowMs);
+      const isWanted = needsPreparation(run.spec) && !awaitsTurn(run) && runs.isOurs(run) && isUnfinished(run, nowMs);
       if (known !== null && (known.planHash !== planHash || !isWanted)) this.#wind(run, known, nowMs);
       if (!isWanted) continue;
       this.#direct(run, nowMs);
@@ -218,7 +219,8 @@ export class Phases {
   /** Passes collected results to `Director`, which schedules the run's phases. The results show which members are ready. */
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
-    if (!needsPreparation(run.spec) || !this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
+    if (!needsPreparation(run.spec) || awaitsTurn(run)) return;
+    if (!this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
     const { view, collected } = gather.pendingQuery;
     if (view !== membership.agreement.view) return;
     const idsOf = (set: Bitset, hasSelf: boolean): Set<MemberId> =>

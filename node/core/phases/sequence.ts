@@ -10,22 +10,18 @@
 //   2. The proposal's author asks whether every member has that proposal, and whether the predecessors are still over, since
 //      iterations may have been on their way between two members. It then marks the start as *agreed*. Engines see only that.
 //
-// A silent member holds up both polls until a view has removed it and its lease has ended. If the second poll takes so long
-// that the start is too near, the author proposes a later one. If the author is lost, the director completes its proposal
-// unchanged, because the author may have marked it just before.
+// If the second poll takes so long that the start is too near, the author proposes a later one. If the author is lost, the
+// director completes its proposal unchanged, because the author may have marked it just before.
 
 import { earliestEndMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import type { Scenario } from "../../plan/types.ts";
-import { DRAIN_MS, NEVER, SEQUENCE } from "../limits.ts";
+import { NEVER, SEQUENCE } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { MemberId, RunId, RunRecord, ScenarioStart } from "../records.ts";
-import type { Gather } from "../results/coordinator.ts";
+import type { RunId, RunRecord, ScenarioStart } from "../records.ts";
 import type { Results } from "../results/results.ts";
 import { startMsOf } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
-import { EMPTY_BITSET } from "../view/bitset.ts";
-import { canRun } from "../view/levels.ts";
-import type { AgreedView } from "../view/view.ts";
+import { UnanimousPoll } from "./unanimous-poll.ts";
 
 export interface Deps {
   readonly membership: Membership;
@@ -41,7 +37,6 @@ export interface Question {
   readonly proposedMs: number | null;
 }
 
-/** A poll is a query for results that has its question in place of a run's id. A member says yes by being ready. */
 function textOf({ run, scenario, proposedMs }: Question): string {
   return `${run} ${scenario} ${proposedMs ?? "-"}`;
 }
@@ -50,16 +45,6 @@ export function questionOf(text: string): Question | null {
   const [, run, scenario, proposed] = /^(\S+) (\d+) (\d+|-)$/.exec(text) ?? [];
   if (run === undefined) return null;
   return { run, scenario: Number(scenario), proposedMs: proposed === "-" ? null : Number(proposed) };
-}
-
-interface Poll {
-  readonly text: string;
-  readonly view: AgreedView;
-  readonly sinceMs: number;
-  /** The members that have said yes, in any of the queries of this poll. */
-  readonly yes: Set<MemberId>;
-  gather: Gather | null;
-  queryAtMs: number;
 }
 
 /** What this agent has proposed for a follower. `memberFromMs` tells whether it has been out of the swarm since. */
@@ -71,7 +56,7 @@ interface Authorship {
 export class Sequence {
   readonly #deps: Deps;
   /** Both are keyed by the follower's index. */
-  readonly #polls = new Map<number, Poll>();
+  readonly #polls = new Map<number, UnanimousPoll>();
   readonly #authored = new Map<number, Authorship>();
 
   constructor(deps: Deps) {
@@ -91,58 +76,24 @@ export class Sequence {
 
   /** Carries on this agent's polls for an active run that has a start time. Returns what they add to `control.starts`. */
   turn(run: RunRecord, isDirector: boolean, nowMs: number): ScenarioStart[] {
-    const { self, agreement } = this.#deps.membership;
+    const { membership, results } = this.#deps;
+    const { self, agreement } = membership;
     return timedPlanOf(run).scenarios.flatMap((follower, scenario) => {
       const proposal = proposalOf(run, scenario);
       const question = { run: run.spec.id, scenario, proposedMs: proposal?.startTimeMs ?? null };
       const hasAuthor = proposal !== undefined && agreement.view.has(proposal.author);
       const asks = isWaiting(follower) && (hasAuthor ? proposal.author === self : isDirector);
-      if (!asks || !this.answer(run, question, nowMs) || !this.#isSettled(nowMs)) {
+      if (!asks || !this.answer(run, question, nowMs)) {
         this.#polls.delete(scenario);
         return [];
       }
-      if (!this.#poll(run, question, nowMs)) return [];
-      this.#polls.delete(scenario);
-      return [this.#decide(run, scenario, nowMs)];
+      const poll = this.#polls.getOrInsertComputed(scenario, () => new UnanimousPoll(membership, results));
+      return poll.ask(run, textOf(question), nowMs) ? [this.#decide(run, scenario, nowMs)] : [];
     });
   }
 
   nextMs(): number {
-    return Math.min(NEVER, ...this.#polls.values().map(({ queryAtMs }) => queryAtMs));
-  }
-
-  /** Returns true if this agent has a lease, and no agent outside the view can send load. */
-  #isSettled(nowMs: number): boolean {
-    const { agreement, members } = this.#deps.membership;
-    const step = agreement.steps().findLast(({ fromMs }) => fromMs <= nowMs);
-    if (!agreement.hasLease(nowMs) || step?.view !== agreement.view || step.holders.length > 0) return false;
-    return members.all().every(({ id, state, untilMs }) => {
-      const mayDrain = state === "left" && !agreement.view.has(id) && untilMs !== NEVER;
-      return !mayDrain || nowMs >= untilMs + DRAIN_MS;
-    });
-  }
-
-  /** Returns true once every other member that can run the plan has said yes. */
-  #poll(run: RunRecord, question: Question, nowMs: number): boolean {
-    const { self, agreement } = this.#deps.membership;
-    const { view } = agreement;
-    const text = textOf(question);
-    let poll = this.#polls.get(question.scenario);
-    if (poll?.text !== text || poll.view !== view) {
-      poll = { text, view, sinceMs: nowMs, yes: new Set([self]), gather: null, queryAtMs: nowMs };
-      this.#polls.set(question.scenario, poll);
-    }
-    const { yes, gather } = poll;
-    // A query that is still under way is shared, and may be from before this poll.
-    if (gather?.pendingQuery.view === view && gather.askedAtMs >= poll.sinceMs)
-      for (const id of view.idsOf(gather.pendingQuery.collected.ready ?? EMPTY_BITSET)) yes.add(id);
-    if (view.members.every((member) => yes.has(member.id) || !canRun(member, run.spec))) return true;
-    if (nowMs < poll.queryAtMs) return false;
-    const queried = { spec: { ...run.spec, id: text }, control: { ...run.control, startAtMs: null } };
-    poll.gather = this.#deps.results.gather(queried, false, nowMs);
-    const { minPollMs, maxPollMs } = SEQUENCE;
-    poll.queryAtMs = nowMs + Math.min(maxPollMs, Math.max(minPollMs, (nowMs - poll.sinceMs) / 8));
-    return false;
+    return Math.min(NEVER, ...this.#polls.values().map((poll) => poll.nextMs()));
   }
 
   #decide(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {

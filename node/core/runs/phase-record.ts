@@ -11,11 +11,12 @@ import { mergeStarts, startsText } from "./sequence-record.ts";
 const mayUseSecrets = new WeakMap<Plan, boolean>();
 
 /**
- * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown, secrets or
- * the starts of scenarios. A false match of `secret.` in the text is harmless, because every agent is then ready at once.
+ * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown, secrets,
+ * the starts of scenarios or its turn. A false match of `secret.` in the text is harmless, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
   if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined || hasFollowers(plan)) return true;
+  if (plan.start.queue) return true;
   return level !== undefined && mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
 }
 

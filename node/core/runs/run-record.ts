@@ -9,6 +9,7 @@ import type { RunState } from "../events.ts";
 import {
   MAX_CLOCK_UNCERTAINTY_MS,
   MAX_PHASE_ATTEMPTS,
+  MAX_QUEUE_WAIT_MS,
   MAX_WALL_CLOCK_ERROR_MS,
   NEVER,
   NOT_AFTER_GRACE_MS,
@@ -18,6 +19,7 @@ import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../rec
 import { withActions } from "./actions.ts";
 import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
+import { turnText, withTurn } from "./queue-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 import { timedPlanOf } from "./sequence-record.ts";
 
@@ -30,7 +32,8 @@ const CLOSING_GRACE_MS = 2000;
  * clocks may differ, but all agents pick the same value.
  */
 export function mergeControl(a: RunControl, b: RunControl): RunControl {
-  const winner = withDecisions(withPhases(comesBefore(a, b) ? a : b, a, b), a.decisions, b.decisions);
+  const first = withTurn(comesBefore(a, b) ? a : b, a, b);
+  const winner = withDecisions(withPhases(first, a, b), a.decisions, b.decisions);
   const merged = withScaling(stoppedBy(earlierStop(a, b), winner), laterScaling(a.scaling, b.scaling));
   for (const { startAtMs, stopAtMs } of [a, b]) {
     assert((merged.startAtMs ?? Infinity) <= (startAtMs ?? Infinity), "a merge never postpones the start of a run");
@@ -95,6 +98,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.stopReason === b.stopReason &&
     a.interruptedAtMs === b.interruptedAtMs &&
     scalingText(a.scaling) === scalingText(b.scaling) &&
+    turnText(a) === turnText(b) &&
     phasesText(a) === phasesText(b) &&
     JSON.stringify(a.actions) === JSON.stringify(b.actions) &&
     decisionsText(a) === decisionsText(b) &&
@@ -106,14 +110,17 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
 
 /**
  * Returns when a run's load ends: at its planned end, its stop or `notAfterMs`, whichever is first. A waiting run ends
- * once it could no longer complete before `notAfterMs`.
+ * once it could no longer complete before `notAfterMs`. After its turn, a queued run may wait only as long as any other.
  */
 export function endAtMs(run: RunRecord): number {
   const { control, spec } = run;
   const { plan } = spec;
   const planned =
     control.startAtMs === null
-      ? spec.notAfterMs - maxDurationMs(plan) - plan.start.delayMs
+      ? Math.min(
+          spec.notAfterMs - maxDurationMs(plan) - plan.start.delayMs,
+          (control.turnAtMs ?? NEVER) + maxDelayMs(plan),
+        )
       : control.startAtMs + durationMs(timedPlanOf(run));
   return Math.min(planned, control.stopAtMs ?? Number.POSITIVE_INFINITY, spec.notAfterMs);
 }
@@ -166,13 +173,14 @@ export function isUnfinished(run: RunRecord, nowMs: number): boolean {
   return isActive(run, nowMs) || nowMs < teardownUntilMs(run);
 }
 
-/**
- * Returns `notAfterMs` for a run planned to start at `startAtMs`. The grace period covers a delayed start and clock
- * errors, and every attempt at the setup may use up its timeout.
- */
+/** The grace period covers a delayed start and clock errors, and every attempt at the setup may use up its timeout. */
+function maxDelayMs(plan: Plan): number {
+  return MAX_PHASE_ATTEMPTS * (phaseTimeoutMs(plan, "setup") ?? 0) + NOT_AFTER_GRACE_MS;
+}
+
+/** Returns `notAfterMs` for a run that would start at `startAtMs` if it had nothing to wait for. */
 export function notAfterOf(plan: Plan, startAtMs: number): number {
-  const setupMs = MAX_PHASE_ATTEMPTS * (phaseTimeoutMs(plan, "setup") ?? 0);
-  return startAtMs + setupMs + maxDurationMs(plan) + NOT_AFTER_GRACE_MS;
+  return startAtMs + (plan.start.queue ? MAX_QUEUE_WAIT_MS : 0) + maxDelayMs(plan) + maxDurationMs(plan);
 }
 
 /**

@@ -14,6 +14,7 @@ import {
 import type { LineageId, RunId, RunRecord } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
 import { phasesText, recordLength } from "./phase-record.ts";
+import { byTurn, turnText } from "./queue-record.ts";
 import {
   endAtMs,
   isActive,
@@ -79,6 +80,18 @@ export class Runs {
     const active: RunRecord[] = [];
     for (const run of this.#runs.values()) if (this.isOurs(run) && isActive(run, nowMs)) active.push(run);
     return active;
+  }
+
+  /** Returns this swarm's runs that are waiting, active or in their teardown. */
+  unfinished(nowMs: number): RunRecord[] {
+    return this.all().filter((run) => this.isOurs(run) && isUnfinished(run, nowMs));
+  }
+
+  /** Returns the unfinished runs whose turn comes before that of a queued run, in their order. */
+  aheadOf(run: RunRecord, nowMs: number): RunRecord[] {
+    return this.unfinished(nowMs)
+      .filter((other) => byTurn(other, run) < 0)
+      .sort(byTurn);
   }
 
   /**
@@ -149,7 +162,8 @@ export class Runs {
     let [digest, ours] = [0, 0];
     for (const run of runs) {
       const { sequence, author, stopAtMs, stopReason } = run.control;
-      digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}${phasesText(run.control)}`, sequence);
+      const rest = phasesText(run.control) + turnText(run.control);
+      digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}${rest}`, sequence);
       if (this.isOurs(run)) ours ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
     }
     return [digest >>> 0, ours];

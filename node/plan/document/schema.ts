@@ -125,6 +125,7 @@ export const KEYS = {
         integer("The run waits until the swarm has this many agents. Default: `1`.", 1, LIMITS.minAgents),
       ),
       delay: optional(duration("An extra wait between publishing the plan and starting the run. Default: `0s`.")),
+      queue: optional(flag("If true, the run and its setup wait until all earlier runs are over. Default: `false`.")),
     }),
   ),
   onMinority: optional(

@@ -183,8 +183,12 @@ function checkHttpKeys(plan: Plan, problems: Problem[]): void {
   }
 }
 
-function startOf({ minAgents, delay }: Values): Plan["start"] {
-  return { minAgents: (minAgents as number | undefined) ?? DEFAULTS.minAgents, delayMs: ms(delay, DEFAULTS.delayMs) };
+function startOf({ minAgents, delay, queue }: Values): Plan["start"] {
+  return {
+    minAgents: (minAgents as number | undefined) ?? DEFAULTS.minAgents,
+    delayMs: ms(delay, DEFAULTS.delayMs),
+    ...(queue === true && { queue }),
+  };
 }
 
 function truncating(scenario: Scenario): Scenario {
