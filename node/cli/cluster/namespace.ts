@@ -120,6 +120,20 @@ export async function objectsOfOthers(kubectl: Kubectl): Promise<KubeObject[]> {
   );
 }
 
+/** For each kubectl, whether its `delete` has the flag --interactive. Older ones fail if they are given it. */
+const canAsk = new WeakMap<Kubectl, Promise<boolean>>();
+
+/**
+ * Asks Kubernetes to delete objects, and does not wait for that. Flags override the defaults in the user's kuberc, with which
+ * kubectl could ask a question that nobody sees, only pretend, or leave the pods. The caller still checks with `untilGone`.
+ */
+export async function remove(kubectl: Kubectl, ...args: readonly string[]): Promise<void> {
+  const readHelp = async (): Promise<boolean> => (await kubectl.run(["delete", "--help"])).includes("--interactive");
+  const noQuestion = (await canAsk.getOrInsertComputed(kubectl, readHelp)) ? ["--interactive=false"] : [];
+  const flags = ["--wait=false", "--ignore-not-found", "--dry-run=none", "--cascade=background", ...noQuestion];
+  await kubectl.run(["delete", ...args, ...flags]);
+}
+
 /** Each poll starts a kubectl and lists every pod, so a large swarm is polled less often. */
 export function pollIntervalMs(pods: number): number {
   return Math.min(5000, Math.max(1500, 15 * pods));

@@ -12,12 +12,14 @@ import type { Io } from "../../common/io.ts";
 import { keyedId } from "../../core/runs/runs.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { warn } from "../warnings.ts";
-import { list, untilGone } from "./namespace.ts";
+import { list, remove, untilGone } from "./namespace.ts";
 import { JOB_LABELS, type KubeObject } from "./objects.ts";
 import { swarmClient } from "./rollout.ts";
 import { NAME_LABEL } from "./test-objects.ts";
 
 const PART_OF = "app.kubernetes.io/part-of";
+/** A Job that gets this deadline fails at once. */
+const CANCELLED_SECONDS = 1;
 
 export interface Cancellations {
   /** The names of the Jobs whose tests will not start. */
@@ -33,7 +35,7 @@ interface Test {
   readonly agents: string;
   /** Selects the pods through which it could still start. */
   readonly selector: string;
-  readonly cancellation: readonly string[];
+  cancel(kubectl: Kubectl): Promise<unknown>;
   runs(): Promise<RunView[]>;
 }
 
@@ -66,12 +68,16 @@ export async function cancelStartingTests(
     const runs = hasAgent ? await test.runs() : [];
     result.active.push(...runs.filter((run) => !hasEnded(run)).map(({ run }) => run));
     if (runs.length > 0) return;
-    await kubectl.run(test.cancellation);
+    await test.cancel(kubectl);
     const canStart = (pod: KubeObject): boolean =>
       mayRun(pod) || (pod["status"]?.phase === "Pending" && isStaying(pod));
-    await untilGone(kubectl, new AbortController().signal, async () =>
-      (await list(kubectl, ["pods"], `--selector=${test.selector}`)).filter(canStart),
-    );
+    // A Job that has no pod yet would still start one, so the Job itself is checked too.
+    const isPending = ({ metadata, spec }: KubeObject): boolean =>
+      metadata.name === test.job && spec.activeDeadlineSeconds !== CANCELLED_SECONDS;
+    await untilGone(kubectl, new AbortController().signal, async () => [
+      ...(jobs.some(isPending) ? await openJobs(kubectl, io) : []).filter(isPending),
+      ...(await list(kubectl, ["pods"], `--selector=${test.selector}`)).filter(canStart),
+    ]);
     result.cancelled.push(test.job);
   };
   await Promise.all(tests.map((test) => cancelIfStarting(test).catch(failure(`${test.job} may still start its test`))));
@@ -100,18 +106,19 @@ function testOfSwarm(job: string, client: FailoverClient): Test {
     job,
     agents: job,
     selector: `${AGENT_LABEL}=${job}`,
-    cancellation: ["delete", "job", job, "--wait=false", "--ignore-not-found"],
+    cancel: (kubectl) => remove(kubectl, "job", job),
     runs: () => fetchRuns(client),
   };
 }
 
 function testOfPublisher({ metadata: { name, uid } }: KubeObject, client: FailoverClient): Test {
+  const patch = JSON.stringify({ spec: { activeDeadlineSeconds: CANCELLED_SECONDS } });
   return {
     job: name,
     agents: "true",
     selector: `batch.kubernetes.io/controller-uid=${uid}`,
     // The Job is made to fail, because Flux or Argo would create a deleted one again.
-    cancellation: ["patch", "job", name, "--type=merge", '--patch={"spec":{"activeDeadlineSeconds":1}}'],
+    cancel: (kubectl) => kubectl.run(["patch", "job", name, "--type=merge", `--patch=${patch}`, "--dry-run=none"]),
     runs: async () => (await fetchRuns(client)).filter(({ run, plan }) => run === keyedId(plan, keyHash(uid))),
   };
 }

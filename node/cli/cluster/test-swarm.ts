@@ -21,7 +21,7 @@ import { shortfallsOf } from "../../summary/judging/missing-load.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { agentsWanted } from "../capacity/growth.ts";
 import { saveLogs } from "./agent-logs.ts";
-import { checkPatched, list, RESOURCES, send, untilGone } from "./namespace.ts";
+import { checkPatched, list, remove, RESOURCES, send, untilGone } from "./namespace.ts";
 import type { KubeObject } from "./objects.ts";
 import { POLICY_HINT } from "./pod-patch.ts";
 import { shortageOf, untilOneSwarm } from "./rollout.ts";
@@ -174,7 +174,7 @@ export class TestSwarm {
     const say = this.#say;
     let when = `by ${this.#deadlineText()}. To remove them now: ${this.#removalText()}`;
     try {
-      await kubectl.run(["delete", "job", this.name, "--wait=false", "--ignore-not-found"]);
+      await remove(kubectl, "job", this.name);
       when = "as soon as their nodes have ended the pods.";
       await untilGone(kubectl, signal, () =>
         list(kubectl, [...TEST_RESOURCES, "pods"], `--selector=${NAME_LABEL}=${this.name}`),

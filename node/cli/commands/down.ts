@@ -17,6 +17,7 @@ import {
   list,
   objectsOfOthers,
   readNamespace,
+  remove,
   RESOURCES,
   type Right,
   untilGone,
@@ -25,6 +26,7 @@ import { isDown, readNodes } from "../cluster/nodes.ts";
 import { isMadeByUp, JOB_LABELS, type KubeObject, MANAGED_BY, nameOf, someOf } from "../cluster/objects.ts";
 import { swarmClient } from "../cluster/rollout.ts";
 import { NAME_LABEL } from "../cluster/test-objects.ts";
+import { TEST_RESOURCES } from "../cluster/test-swarm.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
 
@@ -65,7 +67,11 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
       "Remove them as they were installed, with `helm uninstall` or `kubectl delete -k`. Nothing was changed.";
     throw usageError(`the agents in ${place} were not made by up`, hint);
   }
-  if (tests.length > 0) await checkRights(kubectl, [["delete", "jobs.batch"]]);
+  if (tests.length > 0)
+    await checkRights(kubectl, [
+      ["delete", "jobs.batch"],
+      ["list", "jobs.batch"],
+    ]);
   const swarms = [{ client: swarmClient(kubectl, io), own }, ...tests];
   if (!values.force) await checkIdle(kubectl, swarms, tests);
 
@@ -77,6 +83,8 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
       await remove(kubectl, "job", name);
     }
     for (const { name } of tests) await untilPodsAreGone(kubectl, `--selector=${AGENT_LABEL}=${name}`, io, signal);
+    for (const { name } of tests)
+      await untilGone(kubectl, signal, () => list(kubectl, TEST_RESOURCES, `--selector=${NAME_LABEL}=${name}`));
     if (!isLasting) {
       const hasOthers = existing.some(({ metadata }) => metadata.labels?.[AGENT_LABEL] === "true");
       if (hasOthers) warn(`the other agents in ${place} stay, because they were not made by up`, io);
@@ -87,6 +95,7 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
     await remove(kubectl, WORKLOADS.join(","), OWN);
     await untilPodsAreGone(kubectl, OWN, io, signal);
     await remove(kubectl, RESOURCES.join(","), OWN);
+    await untilGone(kubectl, signal, () => list(kubectl, RESOURCES, OWN));
     await warnOfSchedules(kubectl, io);
     const why = isMadeByUp(namespace) ? await whyInUse(kubectl) : "up did not make it";
     if (why !== null) return finish(`the swarm is removed, and ${place} stays, because ${why}`);
@@ -127,10 +136,6 @@ async function warnOfSchedules(kubectl: Kubectl, io: Io): Promise<void> {
   const selector = `--selector=${NAME_LABEL}=${JOB_LABELS[NAME_LABEL]}`;
   const left = await list(kubectl, ["cronjobs.batch"], selector).catch(() => []);
   if (left.length > 0) warn(`these scheduled tests stay, and send load again after the next up: ${someOf(left)}`, io);
-}
-
-function remove(kubectl: Kubectl, ...args: string[]): Promise<string> {
-  return kubectl.run(["delete", ...args, "--wait=false", "--ignore-not-found"]);
 }
 
 /** Stops active runs before the agents are deleted, because the runs' last results would otherwise be lost. */

@@ -26,6 +26,8 @@ import {
   RESOURCES,
   type Right,
   send,
+  remove,
+  untilGone,
 } from "../cluster/namespace.ts";
 import { isMadeByUp, JOB_LABELS, type KubeObject, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
 import { checkOneTest, type Cli, runOneTest } from "../cluster/one-test.ts";
@@ -138,7 +140,7 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
     const allowed =
       found === null ? swarmObjects(namespace, await fitSysctls(kubectl, settings, say), keys.operator) : objects;
     await send(kubectl, APPLY, [...changedNamespace, ...secretLabels(own, settings), ...allowed]);
-    if (closesMesh) await kubectl.run(["delete", MESH_POLICY, "--ignore-not-found"]);
+    if (closesMesh) await closeMesh(kubectl, signal);
     const client = swarmClient(kubectl, io);
     const swarm = await untilOneSwarm({ kubectl, client, site: settings, timeoutMs: values.timeout, say, signal });
     if (settings.isDaemonSet) for (const line of pushLines(settings, swarm.pods.length)) say(line);
@@ -275,4 +277,11 @@ function checkOthers({ place }: Kubectl, existing: readonly KubeObject[], wanted
   const what = release === undefined ? `${someOf(inTheWay)}, which up did not make` : `the Helm release ${release}`;
   const hint = "Give the swarm a namespace of its own, which up makes. Nothing was changed.";
   throw usageError(`${placeText(place)} holds ${what}`, hint);
+}
+
+async function closeMesh(kubectl: Kubectl, signal: AbortSignal): Promise<void> {
+  await remove(kubectl, MESH_POLICY);
+  await untilGone(kubectl, signal, async () =>
+    (await list(kubectl, ["networkpolicies.networking.k8s.io"])).filter((object) => nameOf(object) === MESH_POLICY),
+  );
 }

@@ -85,7 +85,9 @@ it("down removes the Job of the test, and leaves the agents that up has not made
   await until("down deletes the Job", () => cluster.changes.length > 0);
   show(pods.slice(0, 1));
   const { code, stderr } = await down;
-  const deleted = cluster.calls.filter(({ args }) => args.includes("delete")).map(({ args }) => args.join(" "));
+  const deleted = cluster.calls
+    .filter(({ args }) => args.includes("delete") && !args.includes("--help"))
+    .map(({ args }) => args.join(" "));
   assert.deepEqual([code, deleted.length, deleted[0].includes(`delete job ${TEST}`)], [0, 1, true]);
   assert.match(stderr, /the other agents in .* stay/);
 });

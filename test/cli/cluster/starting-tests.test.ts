@@ -37,12 +37,16 @@ async function clusterOf(t, { jobs = [], pods = [], runs = [], isReadOnly = fals
     async get(kinds, selector) {
       const [, label, value] = selector.split("=");
       const isSelected = ({ metadata: { labels } }) => label in labels && labels[label] === (value ?? labels[label]);
+      const patched = jobs.map((job) => ({ ...job, spec: { activeDeadlineSeconds: 1 } }));
       return {
-        items: changes.includes("delete") ? [] : ({ "jobs.batch": jobs, pods: pods.filter(isSelected) }[kinds] ?? []),
+        items: changes.includes("delete")
+          ? []
+          : ({ "jobs.batch": changes.includes("patch") ? patched : jobs, pods: pods.filter(isSelected) }[kinds] ?? []),
       };
     },
     find: async () => ({}),
-    async run([verb]) {
+    async run([verb, flag]) {
+      if (flag === "--help") return "";
       if (isReadOnly) throw new LoadswarmError("UNAUTHORIZED", "forbidden", "");
       changes.push(verb);
     },

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { parse } from "yaml";
@@ -68,6 +68,7 @@ export class FakeCluster {
   }
 
   change(state) {
+    if (state?.objects) rmSync(join(this.folder, "deleted"), { force: true });
     renameSync(
       this.write("next.json", JSON.stringify(Object.assign(this.#state, state))),
       join(this.folder, "cluster.json"),

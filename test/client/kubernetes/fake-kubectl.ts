@@ -37,10 +37,29 @@ function change() {
     console.log(String(!cluster.forbidden.includes(`${verb} ${resource}`)));
 }
 
+const isOfKind = (object, kinds) => kinds.includes(object.kind.toLowerCase().replace(/y$/, ""));
+
+/** The objects of a kind are gone once that kind has been deleted, unless the cluster `keeps` them. */
+function isDeleted(object) {
+  return existsSync(join(folder, "deleted")) && isOfKind(object, readFileSync(join(folder, "deleted"), "utf8"));
+}
+
+/** `kuberc` has the user's defaults for the flags of `delete`. A kubectl that `isOld` has no --interactive. */
+function remove() {
+  if (args.includes("--help")) return console.log(cluster.isOld ? "--wait=true" : "-i, --interactive=false");
+  if (cluster.isOld && flag("interactive")) fail("error: unknown flag: --interactive");
+  const setting = (wanted, usual) => flag(wanted) ?? cluster.kuberc?.[wanted] ?? usual;
+  if (setting("interactive", "false") === "true" || setting("dry-run", "none") !== "none") return;
+  appendFileSync(join(folder, "deleted"), `${kind}\n`);
+  change();
+}
+
 function get() {
   if (kind === "jobs.batch" && flag("selector")) return print({ items: [] });
-  if (kind.includes(",") || ["events", "nodes", "cronjobs.batch"].includes(kind)) {
-    const isWanted = (object) => kind.includes(object.kind.toLowerCase().replace(/y$/, "ie"));
+  if (/[,.]/.test(kind) || ["events", "nodes"].includes(kind)) {
+    const [, test] = /^app\.kubernetes\.io\/name=(loadswarm-test-.*)/.exec(flag("selector")) ?? [];
+    const isOfTest = ({ metadata }) => test === undefined || metadata.labels?.["app.kubernetes.io/name"] === test;
+    const isWanted = (object) => isOfKind(object, kind) && isOfTest(object) && (cluster.keeps || !isDeleted(object));
     return print({ items: cluster.objects.filter(isWanted) });
   }
   if (kind === "pods") {
@@ -99,6 +118,7 @@ else if (cluster.hangs) {
   setInterval(() => {}, 1000);
 } else if (command === "get") get();
 else if (command === "api-versions") console.log(["apps/v1", ...(cluster.apiVersions ?? []), "v1"].join("\n"));
+else if (command === "delete") remove();
 else if (command === "logs") console.log(cluster.log);
 else if (command !== "port-forward") change();
 else forward(kind.slice("pod/".length));
