@@ -7,7 +7,7 @@ import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
-import type { Summary } from "../core/summary-type.ts";
+import type { Queued, Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
 import { withOutcome } from "../summary/judging/verdict.ts";
@@ -18,6 +18,7 @@ import type { History } from "./history/history.ts";
 import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { type Logger } from "./log.ts";
 import type { AgentMetrics } from "./metrics/agent-metrics.ts";
+import { queuedOf } from "./queue-view.ts";
 import { unexpected, unknownRun } from "./refusals.ts";
 import { latestFirst, type RunView, targetOf } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
@@ -173,7 +174,15 @@ export class Results {
     if (reply.isFolded && !isLive) return this.gather(run);
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
-    return isLive && !this.#shell.machine.hasQuorum() ? { ...summary, noQuorum: true } : summary;
+    if (!isLive) return summary;
+    return { ...summary, ...this.queuedOf(run), ...(!this.#shell.machine.hasQuorum() && { noQuorum: true }) };
+  }
+
+  /** Returns what a run waits for, if it is queued and has not had its turn. */
+  queuedOf(run: string): { queued?: Queued } {
+    const { runs } = this.#shell.machine;
+    const record = runs.get(run);
+    return record === undefined ? {} : queuedOf(record, runs, this.#clock.nowMs());
   }
 
   /** Returns a run's plan document as published, or null if the run is unknown or remains only in the history. */
@@ -192,6 +201,7 @@ export class Results {
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),
         ...ownerOf(run.control),
+        ...this.queuedOf(run.spec.id),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
       },

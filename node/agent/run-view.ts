@@ -1,7 +1,7 @@
 // Defines how a run appears in the list of GET /api/v1/runs, and the order of that list.
 
 import type { RunState } from "../core/events.ts";
-import type { Summary } from "../core/summary-type.ts";
+import type { Queued, Summary } from "../core/summary-type.ts";
 import type { Outcome } from "../summary/judging/outcome.ts";
 
 export interface RunView {
@@ -13,6 +13,7 @@ export interface RunView {
   /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
   readonly owner?: string;
+  readonly queued?: Queued;
   /** The first of the summary's `targets`. A script has one here only once it has ended. */
   readonly target?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */

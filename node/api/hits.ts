@@ -11,6 +11,8 @@ export interface HitsParameters {
    * run and `hits_per_sec` is their total.
    */
   readonly workers: number;
+  /** If true, the test waits until earlier runs are over. */
+  readonly queue?: boolean;
 }
 
 export const HITS_DEFAULTS: HitsParameters = { hits_per_sec: 10, duration_sec: 10, workers: 100 };
@@ -41,6 +43,7 @@ export function hitsPlan(
     name: "hits",
     // Avoid `url.origin`, which silently drops credentials. Plan validation must see the credentials to reject them.
     target: new URL("/", url).href,
+    ...(parameters.queue === true && { start: { queue: true } }),
     scenarios: {
       hits: {
         executor: "constant-arrival-rate",
@@ -63,6 +66,10 @@ function readBody(body: string): Partial<HitsParameters> {
   }
   const fields = Object.entries(value !== null && typeof value === "object" ? value : { "": value });
   for (const [name, number] of fields) {
+    if (name === "queue") {
+      if (typeof number !== "boolean") throw usageError("queue must be true or false", hint);
+      continue;
+    }
     if (!Object.hasOwn(HITS_DEFAULTS, name)) throw usageError(`unknown parameter "${name}"`, hint);
     if (typeof number !== "number" || !(number > 0)) {
       throw usageError(`${name} must be a number above 0`, hint);

@@ -7,7 +7,10 @@ import { HITS_DEFAULTS } from "./hits.ts";
 const TEXT = { type: "string" };
 const NUMBER = { type: "number" };
 const FLAG = { type: "boolean" };
-const TIME = { type: ["string", "null"], description: "An RFC 3339 time, or null while the run waits for agents" };
+const TIME = {
+  type: ["string", "null"],
+  description: "An RFC 3339 time, or null while the run waits for agents or its turn",
+};
 
 const shape = (description: string, properties: object) => ({ type: "object", description, properties });
 const list = (items: object) => ({ type: "array", items });
@@ -52,8 +55,13 @@ const HITS = {
     default: HITS_DEFAULTS.workers,
     description: "A number of pods, which is only echoed; all agents share the test, and the rate stays the same",
   },
+  queue: { ...FLAG, description: "Wait until the runs that were published earlier are over" },
 };
-const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
+const QUEUED = shape("The summary's `queued`, while the run waits for its turn", {
+  runsAhead: NUMBER,
+  behind: list(shape("A run whose turn comes earlier", { run: TEXT, owner: TEXT, endless: FLAG })),
+});
+const RUN = { run: TEXT, plan: TEXT, startsAt: TIME, queued: QUEUED };
 const LISTED_RUN = {
   ...RUN,
   state: TEXT,
@@ -262,6 +270,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         test_id: TEXT,
         message: TEXT,
         parameters: shape("The parameters in effect, including defaults", HITS),
+        queued: QUEUED,
       }),
     },
   },

@@ -168,7 +168,8 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
       const published = await agent().commands.publish(plan, key, null, [], userOf(request));
       if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
-      return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
+      const { id } = published.run.spec;
+      return reply.code(202).send({ test_id: id, message, parameters, ...agent().results.queuedOf(id) });
     },
   );
 }
@@ -271,6 +272,7 @@ export function publishedBody(agent: Agent, { run, created, warnings }: Extract<
     run: run.spec.id,
     plan: run.spec.plan.name,
     startsAt: timeText(run.control.startAtMs),
+    ...agent.results.queuedOf(run.spec.id),
     members: agent.members().length,
     acceptedBy: agent.member,
     created,

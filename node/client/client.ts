@@ -25,8 +25,9 @@ export const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 export interface PublishResponse {
   readonly run: string;
   readonly plan: string;
-  /** The start time is in RFC 3339 format, or null while the run waits for its minimum number of agents. */
+  /** The start time is in RFC 3339 format, or null while the run waits for its agents or its turn. */
   readonly startsAt: string | null;
+  readonly queued?: Summary["queued"];
   readonly members: number;
   readonly acceptedBy: string;
   /** This is false if the run existed before the request. */

@@ -396,6 +396,13 @@ export const WHOLE_RUN = v.object({
   packages: optional(PACKAGE_COUNTS),
 });
 
+export const QUEUED = v.object({
+  /** It is 0 while the run waits for enough agents, or for them to confirm that the run before it is over. */
+  runsAhead: amount,
+  /** The first five of those runs, in their order, and the first that lasts until it is stopped (`endless`). */
+  behind: v.array(v.object({ run: v.string(), owner: optional(v.string()), endless: flag })),
+});
+
 export const SUMMARY = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
@@ -403,6 +410,8 @@ export const SUMMARY = v.object({
   state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
   /** Present while the run waits for its files, runs its setup, or has only its teardown left. */
   phase: optional(v.picklist(["files", "setup", "teardown"])),
+  /** Present while a run with `start.queue` waits for its turn. Its state is then `scheduled`. */
+  queued: optional(QUEUED),
   /** This is present if the run is a k6 script, or an Artillery file with a processor. */
   script: flag,
   /** This is present if the run executes code of the user, in any language. */

@@ -20,6 +20,7 @@ export type Outage = InferOutput<typeof schema.OUTAGE>;
 export type Outcome = InferOutput<typeof schema.OUTCOME>;
 export type Part = InferOutput<typeof schema.PART>;
 export type PhaseSummary = InferOutput<typeof schema.PHASE_SUMMARY>;
+export type Queued = InferOutput<typeof schema.QUEUED>;
 export type Regression = InferOutput<typeof schema.REGRESSION>;
 export type SeriesPoint = InferOutput<typeof schema.SERIES_POINT>;
 export type SlowRequest = InferOutput<typeof schema.SLOW_REQUEST>;

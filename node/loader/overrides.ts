@@ -255,8 +255,7 @@ export function overrideSettings(document: Document, values: SourceValues): void
   if (typeof values.proxy === "string")
     document["proxy"] = values.proxy.includes("://") ? values.proxy : `http://${values.proxy}`;
   if (typeof values["local-ips"] === "string") overrideLocalAddresses(document, values["local-ips"]);
-  if (typeof values["min-agents"] === "number")
-    document["start"] = { ...(document["start"] as Written | undefined), minAgents: values["min-agents"] };
+  overrideStart(document, values);
   if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
   if (typeof values["max-connection-age"] === "number") {
@@ -267,6 +266,11 @@ export function overrideSettings(document: Document, values: SourceValues): void
   if (typeof values["renew-every"] === "number") overrideRenewal(document, values["renew-every"]);
   overrideWarmUp(document, values);
   overrideTrace(document, values);
+}
+
+export function overrideStart(document: Written, { "min-agents": minAgents, queue }: SourceValues): void {
+  const given = { ...(typeof minAgents === "number" && { minAgents }), ...(queue === true && { queue }) };
+  if (Object.keys(given).length > 0) document["start"] = { ...(document["start"] as Written | undefined), ...given };
 }
 
 /** `--warm-up 0` removes the key, so that the plan also runs on agents that do not know it. */

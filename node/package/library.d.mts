@@ -60,6 +60,8 @@ export interface PublishOptions extends FollowOptions {
   /** Publishing again with the same key returns the same run. */
   readonly key?: string;
   readonly minAgents?: number;
+  /** The run waits until those that were published earlier are over. */
+  readonly queue?: boolean;
 }
 
 /** `line` and `column` start at 1. Both are 1 if the place is not known. */

@@ -28,7 +28,8 @@ export function asPartial({ outcome: _outcome, ...summary }: Summary): Summary {
 const PHASES = { files: "preparing", setup: "running its setup", teardown: "running its teardown" };
 
 /** Returns the state of a run, or the phase that it is in. */
-export function stateText({ state, phase }: Summary): string {
+export function stateText({ state, phase, queued }: Summary): string {
+  if (queued !== undefined) return "queued";
   return phase === undefined ? state : PHASES[phase];
 }
 

@@ -14,7 +14,7 @@ type Content = Readonly<Record<string, { readonly schema: { readonly properties:
 
 const PLAN = `name: waits
 target: http://127.0.0.1:9
-start: { minAgents: 2 }
+start: { minAgents: 2, queue: true }
 scenarios: { s: { executor: constant-vus, vus: 1, duration: 1s, flow: [{ get: / }] } }
 `;
 
@@ -93,7 +93,7 @@ for (const [method, path, status, body] of [
   ["GET", "/api/v1/runs", 200],
   ["GET", "/api/v1/members", 200],
   ["GET", "/api/v1/swarm", 200],
-  ["POST", "/tests", 202, "{}"],
+  ["POST", "/tests", 202, '{"queue": true}'],
   ["POST", "/api/v1/stop", 200],
 ] as const) {
   it(`the document lists the response fields of ${method} ${path}`, async () => {
@@ -107,6 +107,6 @@ it("the document describes the request bodies", async () => {
     "application/yaml",
     "application/json",
   ]);
-  const { parameters } = (await send("POST", "/tests", "{}")) as { parameters: object };
+  const { parameters } = (await send("POST", "/tests", '{"queue": false}')) as { parameters: object };
   assert.deepEqual(namesIn(paths["/tests"]!["post"]!.requestBody.content), Object.keys(parameters));
 });

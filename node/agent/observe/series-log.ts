@@ -58,6 +58,11 @@ export class SeriesLog {
     return true;
   }
 
+  /** Keeps only the latest scrape, so that a long wait before a run does not thin out the scrapes during it. */
+  forgetPast(): void {
+    this.#scrapes = this.#scrapes.slice(-1);
+  }
+
   /** Digests the time from `fromMs` to `toMs`, without the warm-up. If there are more than `maxSeries`, those that varied come first. */
   digest(fromMs: number, toMs: number, maxSeries: number, warmUpMs = 0): Pick<ObservedSource, "series" | "leftOut"> {
     // A scrape before or after the run would mix idle time into its figures, so a short run may have no value of a series.

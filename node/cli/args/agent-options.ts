@@ -1,6 +1,14 @@
 // Defines the options of `loadswarm agent`.
 
-import { ENV, MAX_FILES_SIZE, MIN_AGENTS, TARGET, TARGET_URL, ZONES } from "../../loader/options/source-options.ts";
+import {
+  ENV,
+  MAX_FILES_SIZE,
+  MIN_AGENTS,
+  QUEUE,
+  TARGET,
+  TARGET_URL,
+  ZONES,
+} from "../../loader/options/source-options.ts";
 import { option, type OptionSpec } from "../../loader/options/spec.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
@@ -44,6 +52,7 @@ export const AGENT = [
     "publish this plan or script in every new swarm of start.minAgents agents, unless the history shows it stopped",
   ),
   { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
+  { ...QUEUE, help: "let the run of --publish wait until earlier runs are over" },
   { ...ZONES, flagOnly: false, help: "divide the load of --publish among the agents' zones, as in eu=70,us=30" },
   {
     ...ENV,

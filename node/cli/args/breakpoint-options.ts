@@ -1,6 +1,6 @@
 // Defines the options of `loadswarm breakpoint`.
 
-import { INPUTS, REQUEST } from "../../loader/options/source-options.ts";
+import { INPUTS, QUEUE, REQUEST } from "../../loader/options/source-options.ts";
 import { flag, option, type OptionSpec } from "../../loader/options/spec.ts";
 import {
   AGENTS,
@@ -26,6 +26,7 @@ export const BREAKPOINT = [
   TOKEN_FILE,
   KUBE_CONTEXT,
   OPERATOR_KEY,
+  { ...QUEUE, help: "let each step wait until the runs that were published earlier are over" },
   AGENTS,
   flag("json", "string", "[FILE]", "write the result as JSON, to stdout without a file", { bare: "-" }),
   flag("html", "string", "FILE", "write the result as a page with charts"),

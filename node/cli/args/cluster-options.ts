@@ -1,7 +1,7 @@
 // Defines the commands that create objects in a Kubernetes cluster.
 
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
-import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";
+import { LOAD, MIN_AGENTS, QUEUE, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { ALLOW_OBSERVED, BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
@@ -102,7 +102,7 @@ export const DOWN = {
 } as const;
 
 /** Options that `job` passes on to the `publish` command that runs inside the Job. */
-export const PUBLISHED_BY_JOB = [MIN_AGENTS, ...SOURCE, ...OUTPUTS, ...BASELINE, ALLOW_OBSERVED] as const;
+export const PUBLISHED_BY_JOB = [MIN_AGENTS, QUEUE, ...SOURCE, ...OUTPUTS, ...BASELINE, ALLOW_OBSERVED] as const;
 
 export const JOB = {
   summary: "print a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace",

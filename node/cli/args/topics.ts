@@ -33,7 +33,7 @@ export const TOPICS: Readonly<Record<string, { readonly summary: string; readonl
   },
   swarm: {
     summary: "runs with --to",
-    flags: ["token-file", "kube-context", "operator-key", "min-agents", "key", "own-run", "env-prefix"],
+    flags: ["token-file", "kube-context", "operator-key", "min-agents", "queue", "key", "own-run", "env-prefix"],
   },
   local: {
     summary: "the agents of a run without --to",

@@ -1,7 +1,7 @@
 // Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant rate, without the
 // thresholds that depend on the rate.
 
-import { type Document, overrideWarmUp, replaceExecutors } from "../../loader/overrides.ts";
+import { type Document, overrideStart, overrideWarmUp, replaceExecutors } from "../../loader/overrides.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
@@ -47,6 +47,7 @@ export class StepPlan {
     const durationMs = this.#warmUpMs + measuredMs;
     const document = structuredClone(this.#document);
     if (delayMs > 0) document["start"] = { delay: formatDuration(Math.ceil(delayMs)) };
+    overrideStart(document, { queue: this.#plan.start.queue === true });
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};
     if (withUsers !== undefined) return JSON.stringify(withUsers(document, rate, durationMs));
     replaceExecutors(document, this.#plan, (weights, i) => ({

@@ -155,8 +155,16 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
       warn("--target (LOADSWARM_TARGET) is ignored without --publish; POST /tests uses --target-url", io);
     return null;
   }
-  const { target, env, zones, "target-url": defaultTarget, "min-agents": minAgents } = values;
-  const own = { target, env, zones, ...programsIn(values), "target-url": defaultTarget, "min-agents": minAgents };
+  const { target, env, zones, queue, "target-url": defaultTarget, "min-agents": minAgents } = values;
+  const own = {
+    target,
+    env,
+    zones,
+    queue,
+    ...programsIn(values),
+    "target-url": defaultTarget,
+    "min-agents": minAgents,
+  };
   const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, "agent");
   checkPlanAtStart(loaded);
   // Estimate the swarm's load threads by assuming `minAgents` agents, each with as many threads as this agent.

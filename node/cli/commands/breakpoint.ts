@@ -25,7 +25,7 @@ import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/ver
 import { bounded } from "../follow/bounded-source.ts";
 import { Differences } from "../follow/differences.ts";
 import type { RunSource } from "../follow/follow.ts";
-import { observerOf } from "../follow/observe.ts";
+import { observerOf, type Observing } from "../follow/observe.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
 import { swarmSource, watchingClient, clientOf, fetchZones } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -55,6 +55,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   if (values["max-rate"] < values.rate)
     throw usageError("--max-rate is below --rate", "The search starts at --rate and goes up.");
   const { to } = values;
+  if (to === null && values.queue) throw usageError("--queue needs --to", "Leave it out to search from this machine.");
   const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io), io) };
   const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null, "warm-up": null }, io);
   io.ownSwarm?.expect(loaded, {});
@@ -147,7 +148,7 @@ async function search(
       using observing = observe?.();
       const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
       if (run === null) return EXIT.stoppedByPerson;
-      const summary = await untilEnded(run, differences, stopping.signal);
+      const summary = await untilEnded(run, differences, stopping.signal, observing);
       const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
       if (
         !(JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) ||
@@ -180,10 +181,16 @@ async function search(
   }
 }
 
-async function untilEnded(run: RunSource, differences: Differences, stopping: AbortSignal): Promise<Summary> {
+async function untilEnded(
+  run: RunSource,
+  differences: Differences,
+  stopping: AbortSignal,
+  observing?: Observing,
+): Promise<Summary> {
   for (let isStopped = false; ; await sleep(POLL_MS)) {
     if (stopping.aborted && !isStopped) isStopped = await run.stop().then(() => true);
     const summary = differences.watch(await run.summary(), run);
+    observing?.update(summary);
     if (hasEnded(summary)) return summary;
   }
 }

@@ -7,6 +7,7 @@ import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { endlessWarning, queuedText } from "../../summary/queued.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { checkNotLate, publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
@@ -16,6 +17,7 @@ import type { Adaptation, Invocation } from "../invocation.ts";
 import { REPORT_FLAGS } from "../output/outputs.ts";
 import { followerOf, followOptionsOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
+import { warn } from "../warnings.ts";
 
 /** Matches idempotency keys that are safe in an HTTP header, where outer spaces are lost and non-ASCII text varies. */
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
@@ -49,6 +51,9 @@ export async function command(
     const published = await publish(client, publication, io);
     const { response, joined } = published;
     if (joined !== null) io.stderr.write(`${joinedText(published)}\n`);
+    const endless = endlessWarning(response.queued);
+    if (response.queued?.runsAhead) io.stderr.write(`${printable(`the run is ${queuedText(response.queued)}`)}\n`);
+    if (endless !== null) warn(endless, io);
     const json = JSON.stringify({ ...response, created: joined === null });
     io.stdout.write(`${values.json === "-" ? json : printable(response.run)}\n`);
     return EXIT.pass;
@@ -62,7 +67,7 @@ export async function command(
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
   note = noteInProgress;
   const published = await publish(client, { ...publication, plan: loaded }, io);
-  const { run, startsAt, members } = published.response;
+  const { run, startsAt, members, queued } = published.response;
   const followed = bounded(swarmSource(client, run, plan.plan.name), io, note);
   if (published.joined !== null) {
     const how = isOwn ? "; following it" : "; following it, and Ctrl-C only detaches";
@@ -71,9 +76,9 @@ export async function command(
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;
+  const whenReady = queued?.runsAhead ? "when its turn comes" : "when the agents are ready";
   const start =
-    startsAt ??
-    (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : "when the agents are ready");
+    startsAt ?? (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : whenReady);
   note(printable(`run ${run}: ${agents}, starts ${start}`));
   return finish(followed);
 }

@@ -8,6 +8,7 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
+import { queuedText } from "../../summary/queued.ts";
 import { allSwarms, askAll, joined, swarmText } from "../follow/all-swarms.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
@@ -73,14 +74,16 @@ function print(swarm: MembersResponse, runs: readonly RunView[], io: Io): void {
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
-    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm, owner, target }) => [
+    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm, queued, owner, target }) => [
       run,
       plan,
       otherSwarm
         ? `${state} in the other swarm`
         : state === "running" && swarm.quorum === false
           ? "running, no quorum"
-          : state,
+          : queued === undefined
+            ? state
+            : queuedText(queued),
       startsAt ?? "-",
       factor === 1 ? "-" : `${factor} x`,
       target ?? "-",

@@ -4,7 +4,9 @@
 // one. Only a limit on the total wait lets the command end at a predictable time.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { endlessWarning } from "../../summary/queued.ts";
 import { hasEnded } from "../../summary/state.ts";
 
 /** How long the command keeps waiting after a run should have ended. Collecting results takes at most half this time. */
@@ -69,6 +71,10 @@ export class Deadline {
     const { state, phase, durationSeconds, endsWithinSeconds } = summary;
     const last = this.#last;
     const isCountingDown = state === "scheduled" && endsWithinSeconds !== undefined;
+    // The progress says what a queued run waits for.
+    if (summary.queued !== undefined) this.#idleTicks = 0;
+    const warning = endlessWarning(summary.queued);
+    if (warning !== null && warning !== endlessWarning(last?.queued)) this.#note(printable(`warning: ${warning}`));
     if (isCountingDown || last?.durationSeconds !== durationSeconds || last.phase !== phase) this.#idleTicks = 0;
     this.#last = summary;
     this.#silentTicks = 0;

@@ -136,6 +136,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     const onSummary = (summary: Summary): void => {
       known = betterOf(known, differences.watch(summary, onInterrupt === "stop" ? source : null));
       companion?.update?.(summary);
+      observing?.update(summary);
     };
     const interrupts = new Interrupts(io, { onInterrupt, isLocal: source.ending !== undefined });
     let end: Summary | null;

@@ -36,6 +36,7 @@ export interface ObserveOptions {
 }
 
 export interface Observing extends Disposable {
+  update(summary: Summary): void;
   /** Ends the scrapes, and returns the run's `observed`. */
   end(summary: Summary): Pick<Summary, "observed">;
 }
@@ -80,7 +81,10 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
       });
       return { observed: { ...totals, ...observed, sources } };
     };
-    return { end, [Symbol.dispose]: () => ending.abort() };
+    const update = ({ queued }: Summary): void => {
+      if (queued !== undefined) for (const { log } of all) log.forgetPast();
+    };
+    return { update, end, [Symbol.dispose]: () => ending.abort() };
   };
 }
 

@@ -8,6 +8,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { clipped, widthOf } from "../../summary/columns.ts";
 import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
+import { queuedText } from "../../summary/queued.ts";
 import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
@@ -112,7 +113,8 @@ class BarProgress implements Progress {
       return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => printable(name).length));
     // Put conditions such as "no quorum" first, because a narrow terminal cuts off the end of the line.
-    const conditions = [...(summary.phase === undefined ? [] : [stateText(summary)]), ...conditionsOf(summary)];
+    const doing = summary.queued ? queuedText(summary.queued) : summary.phase && stateText(summary);
+    const conditions = [...(doing === undefined ? [] : [doing]), ...conditionsOf(summary)];
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = {
         scenario: printable(name).padEnd(width),
@@ -167,6 +169,9 @@ class BarProgress implements Progress {
   }
 }
 
+/** A run may be queued for hours. A longer pause between its lines would make some CI systems end the job as silent. */
+const QUEUED_LINE_MS = 60_000;
+
 class LineProgress implements Progress {
   readonly #stream: Io["stdout"];
   readonly #io: Io;
@@ -186,11 +191,15 @@ class LineProgress implements Progress {
     const nowMs = performance.now();
     const conditions = conditionsOf(summary);
     const shortfall = shortfallOf(summary);
-    const status = [summary.state, ...conditions, shortfall, periodStatus(summary)].join();
-    if (status === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
+    const waiting = summary.queued && queuedText(summary.queued);
+    const status = [summary.state, waiting, ...conditions, shortfall, periodStatus(summary)].join();
+    const everyMs = waiting === undefined ? this.#everyMs : Math.max(this.#everyMs, QUEUED_LINE_MS);
+    if (status === this.#lastStatus && nowMs - this.#lastMs < everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;
     this.#lastStatus = status;
     this.#isRunning = summary.state === "running";
+    if (waiting !== undefined)
+      return void this.#stream.write(logLines(printable([waiting, ...conditions].join(", ")), []));
     const figures = liveFigures(summary, shortfall).flatMap((row) =>
       row.length === 0 ? [] : row.map(({ text }) => text).join(", "),
     );

@@ -8,6 +8,7 @@ import {
   MAX_FILES_SIZE,
   MIN_AGENTS,
   OWN_CLIENT,
+  QUEUE,
   WARM_UP,
   ZONES,
 } from "../../loader/options/source-options.ts";
@@ -32,6 +33,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...CLIENT,
   OPERATOR_KEY,
   MIN_AGENTS,
+  QUEUE,
   ZONES,
   ...OWN_CLIENT,
   BACKEND_HEADER,

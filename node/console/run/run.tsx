@@ -3,7 +3,7 @@
 import { h, type VNode } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import type { Status } from "../../common/console-api.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { Queued, Summary } from "../../core/summary-type.ts";
 import { causeOf, mainRequestFailure, otherFailuresOf } from "../../summary/failures.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { partTables } from "../../summary/judging/outliers.ts";
@@ -12,6 +12,7 @@ import { followsK6 } from "../../summary/k6-conventions.ts";
 import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { currentPeriod, periodBrief } from "../../summary/periods.ts";
+import { endlessWarning, queuedText } from "../../summary/queued.ts";
 import { drawHappenings, drawNotes } from "../../summary/rendering/notes.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
@@ -90,6 +91,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}
       </div>
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
+      {summary.queued && <Waiting queued={summary.queued} />}
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
       <dl class="tiles">
         {tilesOf(summary).map((tile) => (
@@ -121,6 +123,16 @@ function CurrentPeriod({ summary }: { summary: Summary }): VNode | null {
     <div class="verdict bad" role="status">
       <p>{sentence(periodBrief(period, summary))}</p>
     </div>
+  );
+}
+
+function Waiting({ queued }: { queued: Queued }): VNode {
+  const warning = endlessWarning(queued);
+  return (
+    <>
+      <Notice>The run is {queuedText(queued)}.</Notice>
+      {warning !== null && <Notice tone="warn">{sentence(warning)}</Notice>}
+    </>
   );
 }
 

@@ -65,6 +65,19 @@ export function Field({ of, name, help, example, kind, isRequired = false }: Fie
   );
 }
 
+export function Switch({ of, name, text }: { of: Fields; name: string; text: string }): VNode {
+  return (
+    <label class="switch">
+      <input type="checkbox" checked={!!of.values[name]} onChange={() => of.set(name, of.values[name] ? "" : "on")} />
+      {text}
+    </label>
+  );
+}
+
+export function QueueSwitch({ of }: { of: Fields }): VNode {
+  return <Switch of={of} name="queue" text="Wait until earlier runs are over" />;
+}
+
 export const linesOf = (text = ""): string[] => text.split("\n").filter((line) => line.trim() !== "");
 
 /** As in Locust, a run time without a unit is in seconds. */

@@ -28,6 +28,7 @@ export function PlanForm({ status, mayStart }: { status: Status; mayStart: boole
       ...of.values,
       duration: form.withUnit(of.values["duration"]),
       env: form.linesOf(of.values["env"]),
+      queue: !!of.values["queue"],
     };
     return form.uploadOf(main.name, options, new Map(files).set(main.name, new Blob([main.text])));
   };
@@ -66,6 +67,7 @@ export function PlanForm({ status, mayStart }: { status: Status; mayStart: boole
           <Problems problems={faults} goTo={goTo} />
           <Problems problems={result?.warnings ?? []} tone="warn" goTo={goTo} />
         </div>
+        <form.QueueSwitch of={of} />
         <form.StartButton isBusy={isBusy} mayStart={mayStart} />
       </div>
       <div>

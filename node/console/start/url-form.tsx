@@ -3,19 +3,37 @@
 import type { VNode } from "preact";
 import { Problems } from "../base/parts.tsx";
 import { useStart } from "../base/start.ts";
-import { Field, type Fields, inTermsOfFields, linesOf, StartButton, uploadOf, useFields, withUnit } from "./form.tsx";
+import {
+  Field,
+  type Fields,
+  inTermsOfFields,
+  linesOf,
+  QueueSwitch,
+  StartButton,
+  Switch,
+  uploadOf,
+  useFields,
+  withUnit,
+} from "./form.tsx";
 
 const INITIAL = { model: "rate", rate: "10", vus: "10", duration: "1m" };
 
 export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
   const of = useFields("url", INITIAL);
   const { start, isBusy, problems } = useStart("start");
-  const { url = "", model, rate, vus, duration, method, header, body, timeout, insecure, http2 } = of.values;
+  const { url = "", model, rate, vus, duration, method, header, body, timeout, insecure, http2, queue } = of.values;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const load = model === "rate" ? { rate } : { vus, "spawn-rate": of.values["spawn-rate"] };
     const request = { method: method?.trim(), header: linesOf(header), body, timeout: withUnit(timeout) };
-    const options = { ...load, ...request, duration: withUnit(duration), insecure: !!insecure, http2: !!http2 };
+    const options = {
+      ...load,
+      ...request,
+      duration: withUnit(duration),
+      insecure: !!insecure,
+      http2: !!http2,
+      queue: !!queue,
+    };
     void start(uploadOf(url.includes("://") ? url.trim() : `http://${url.trim()}`, options));
   };
   return (
@@ -53,6 +71,7 @@ export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
         <Switch of={of} name="http2" text="Use HTTP/2" />
         <Switch of={of} name="insecure" text="Do not verify the target's certificate" />
       </details>
+      <QueueSwitch of={of} />
       <div role="alert">
         <Problems problems={inTermsOfFields(problems)} />
       </div>
@@ -68,15 +87,6 @@ function Model({ of, value, name, help }: { of: Fields; value: string; name: str
       <span>
         {name} <small>{help}</small>
       </span>
-    </label>
-  );
-}
-
-function Switch({ of, name, text }: { of: Fields; name: string; text: string }): VNode {
-  return (
-    <label class="switch">
-      <input type="checkbox" checked={!!of.values[name]} onChange={() => of.set(name, of.values[name] ? "" : "on")} />
-      {text}
     </label>
   );
 }

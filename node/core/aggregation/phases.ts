@@ -7,6 +7,7 @@ import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
 import { needsPreparation, needsTeardown, neverReady } from "../runs/phase-record.ts";
+import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -26,7 +27,7 @@ export function phasesOf(
   if (!needsPreparation(run.spec)) return { state: loadState, ...(abort && { abort }) };
   const isLoadOver = hasEnded(loadState);
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
-  const isPreparing = startAtMs === null && lineage !== null && isActive(run, nowMs);
+  const isPreparing = startAtMs === null && lineage !== null && !awaitsTurn(run) && isActive(run, nowMs);
   const nameOf = (id: MemberId): string => members.nameOf(id);
   const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
   const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));

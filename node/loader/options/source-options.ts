@@ -158,6 +158,8 @@ export const MIN_AGENTS = option(
   { min: 1 },
 );
 
+export const QUEUE = toggle("queue", "wait until the runs that were published earlier are over; sets start.queue");
+
 export const DRY_RUN = toggle("dry-run", "check everything, describe the load and send nothing");
 
 /** These options write results to files or servers, so only commands that wait for a script's run accept them. */
@@ -175,7 +177,9 @@ export const SCRIPT_OUTPUTS = [
 export const SOURCE = [...LOAD, ...URL_LOAD, ...REQUEST, ...INPUTS, ...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS] as const;
 
 /** The parsed options. All are optional, because a command may accept only some of them. */
-export type SourceValues = Partial<Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS] }>> & {
+export type SourceValues = Partial<
+  Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS, typeof QUEUE] }>
+> & {
   /** Asks for the zones of the agents that will run the test. It is absent if the command knows no swarm. */
   readonly swarmZones?: () => Promise<readonly string[]>;
 };

@@ -7,7 +7,7 @@ import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { orElse } from "../../common/or-else.ts";
 import { isScriptFile } from "../../common/script-file.ts";
-import { MIN_AGENTS, SOURCE, type SourceValues } from "../options/source-options.ts";
+import { MIN_AGENTS, QUEUE, SOURCE, type SourceValues } from "../options/source-options.ts";
 import { type OptionSpec, parseOption } from "../options/spec.ts";
 
 /** The number of files is limited, because the agent sends a request to its peers for each file. */
@@ -15,7 +15,7 @@ const MAX_FILES = 2000;
 
 /** An upload may set these flags of `publish`. The remaining flags name local files or configure the client. */
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
-  target env tag environment min-agents zones trace trace-link trace-sampled-only max-connection-age
+  target env tag environment min-agents queue zones trace trace-link trace-sampled-only max-connection-age
   backend-header warm-up renew-every late-limit rate-per-connection payload-size`.split(/\s+/);
 
 /** Matches a reference to a source map in another folder. It is refused, because esbuild could read any file this way. */
@@ -74,7 +74,7 @@ function valuesOf(json: string | File): SourceValues {
   const options: unknown = orElse(() => JSON.parse(json as string), undefined);
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw usage('the field "options" is not a JSON object');
-  const specs: readonly OptionSpec[] = [...SOURCE, MIN_AGENTS].filter(({ name }) => FLAGS.includes(name));
+  const specs: readonly OptionSpec[] = [...SOURCE, MIN_AGENTS, QUEUE].filter(({ name }) => FLAGS.includes(name));
   const values: Record<string, unknown> = Object.fromEntries(specs.map((spec) => [spec.name, spec.default]));
   for (const [name, given] of Object.entries(options)) {
     const spec = specs.find((each) => each.name === name);

@@ -92,7 +92,10 @@ export function missingLoad(summary: Summary): string[] {
 export function shortfallsOf(summary: Summary): Reason[] {
   const isFinished = summary.state === "finished";
   if (isFinished && summary.startedAt === null)
-    return because("the run never started", "too few agents joined; check them with `loadswarm status`");
+    return because(
+      "the run never started",
+      "too few agents joined, or it was queued for a week; see `loadswarm status`",
+    );
   const shares = [missedIterations, lostVuTime, starvedVus, unsentRequests]
     .flatMap((find) => find(summary))
     .sort((a, b) => (b.fraction ?? 1) - (a.fraction ?? 1));

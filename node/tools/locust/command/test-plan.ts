@@ -8,7 +8,7 @@ import { matching, planNameOf } from "../../../loader/files/project-files.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
-import { overrideWarmUp } from "../../../loader/overrides.ts";
+import { overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import { planOf } from "../loader/plan.ts";
 import type { Options } from "./flags.ts";
@@ -19,10 +19,10 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
   const header = typeof values["backend-header"] === "string" ? { backendHeader: values["backend-header"] } : {};
   const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
   overrideWarmUp(document, values);
-  const minAgents = values["min-agents"] ?? null;
+  overrideStart(document, values);
   const cwd = process.cwd();
   const loaded = planOf(inspection, {
-    document: minAgents === null ? document : { ...document, start: { minAgents } },
+    document,
     cwd,
     included: matching(values.include ?? [], cwd),
     hostFlag: "--host",

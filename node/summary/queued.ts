@@ -1,0 +1,23 @@
+// Says what a queued run waits for, so that the command, `status` and the console use the same words.
+
+import type { Queued } from "../core/summary-type.ts";
+import { counted } from "./format.ts";
+
+export function runWithOwner(run: string, owner = ""): string {
+  return owner === "" ? run : `${run} of ${owner}`;
+}
+
+/** Returns a text such as "queued behind shop-1 of ann and 2 more runs". */
+export function queuedText({ runsAhead, behind }: Queued): string {
+  const [first] = behind;
+  if (first === undefined) return "queued, and next";
+  const more = runsAhead > 1 ? ` and ${counted(runsAhead - 1, "more run")}` : "";
+  return `queued behind ${runWithOwner(first.run, first.owner)}${more}`;
+}
+
+/** Returns a warning if the run's turn cannot come by itself, and otherwise null. */
+export function endlessWarning(queued: Queued | undefined): string | null {
+  const endless = queued?.behind.find((one) => one.endless);
+  if (endless === undefined) return null;
+  return `run ${runWithOwner(endless.run, endless.owner)} has no end, so this run waits until somebody stops that one`;
+}
