@@ -43,6 +43,11 @@ operators: []
 # Plans may load these addresses, CIDR blocks and host names. The default allows only the pod itself.
 allowTargets: ["127.0.0.1"]
 
+# These ceilings bound each run in the whole swarm: its iterations per second, its VUs, and its length, such as 2h.
+allowRate: null
+allowVus: null
+allowDuration: null
+
 # All agents are in this zone. If it is empty, each has the zone of its node, from Kubernetes 1.35 on.
 zone: ""
 

@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { ownVersion } from "../common/version.ts";
 import { ANY_POINTS } from "../core/aggregation/series-cursor.ts";
 import type { SwarmEvent } from "../core/events.ts";
+import { MAX_CLOCK_OFFSET_MS } from "../core/gossip/time-sync.ts";
 import type { MemberId } from "../core/records.ts";
 import { unstoppedRuns } from "../core/runs/unstopped.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
@@ -20,12 +21,14 @@ import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { BlobRef } from "../plan/types.ts";
 import { allowTimestamps } from "../timing/kernel-timestamps.ts";
 import type { Operators } from "../wire/permit.ts";
+import { Checks, clockText } from "./checks.ts";
 import { Commands, startLeadMsOf } from "./commands.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import { CostMeter, usageOf } from "./cost-meter.ts";
 import { createLog, type Logger } from "./log.ts";
 import { type MemberView, memberViews } from "./member-view.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
+import { PushFailures } from "./metrics/push-failures.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
@@ -49,6 +52,7 @@ export class Agent {
   readonly results: Results;
   readonly samples: AgentSamples;
   readonly messages: AgentMessages;
+  readonly checks: Checks;
   readonly #values: SharedValues;
   readonly #pending: PendingLoad;
   readonly #operators: Operators;
@@ -64,6 +68,7 @@ export class Agent {
   readonly #cost = new CostMeter();
   readonly #metrics: AgentMetrics;
   #pushes: readonly Push[] = [];
+  readonly #pushFailures = new PushFailures();
   readonly #listeners = new Set<(event: SwarmEvent) => void>();
   /** Each promise resolves when this agent's part of the run with that id has ended. */
   readonly #waiting = new Map<string, PromiseWithResolvers<void>>();
@@ -135,6 +140,7 @@ export class Agent {
     this.messages = new AgentMessages(network.messages, this.#shell.machine);
     this.#values = new SharedValues(network.values, this.#shell.machine);
     this.#pending = this.#createPendingLoad(config);
+    this.checks = this.#createChecks(config);
     this.results = this.#createResults(config);
     this.commands = this.#createCommands(config);
   }
@@ -164,6 +170,18 @@ export class Agent {
       results: this.results,
       log: this.log,
       support: () => this.support(),
+    });
+  }
+
+  #createChecks(config: CheckedConfig): Checks {
+    return new Checks({
+      self: this.member,
+      config,
+      network: this.#network.checks,
+      members: () => this.members(),
+      peer: (id) => (this.#shell.isMember(id) ? this.#shell.machine.members.get(id) : undefined),
+      wallOffsetMs: () => Date.now() - this.#clock.nowMs(),
+      pushFailures: () => this.#pushFailures.texts(),
     });
   }
 
@@ -218,7 +236,7 @@ export class Agent {
     const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
     const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
-    const services = [agent.samples, agent.messages, agent.#values, agent.#pending];
+    const services = [agent.samples, agent.messages, agent.checks, agent.#values, agent.#pending];
     await Promise.all([agent.support(), agent.results.loadHistory(), ...services.map((one) => one.serve())]).catch(
       async (cause: unknown) => {
         await agent.close();
@@ -338,7 +356,13 @@ export class Agent {
   }
 
   #setClockOffset(offsetMs: number): void {
+    const stepMs = Math.round(this.#clock.localMs() + offsetMs - this.#clock.nowMs());
     this.#clock.setOffset(offsetMs);
+    if (Math.abs(stepMs) > MAX_CLOCK_OFFSET_MS) {
+      const off = clockText(Date.now() - this.#clock.nowMs());
+      if (off === null) this.log.info({ stepMs }, "the swarm's time has changed, and agrees with this machine's clock");
+      else this.log.warn({ stepMs }, `this agent has taken its swarm's time, and on this machine ${off}`);
+    }
     this.#engine.setClockOffset(offsetMs);
   }
 
@@ -440,6 +464,7 @@ export class Agent {
       metrics: this.#metrics,
       samples: this.samples,
       peers,
+      failures: this.#pushFailures,
       now,
       log: this.log,
     });

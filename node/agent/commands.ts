@@ -11,6 +11,7 @@ import type { TargetGuard } from "../net/guard.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
+import { plannedExcesses } from "../plan/schedule/ceilings.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
@@ -28,6 +29,7 @@ import {
   needsUpgrade,
   NoQuorumError,
   notScaled,
+  overCeiling,
   TOO_LARGE,
   TOO_MANY_RUNS,
   unexpected,
@@ -115,7 +117,8 @@ export class Commands {
     const parsed = await readPlan(text);
     if (!parsed.ok) return parsed;
     const refused = await refusedTargets(parsed.plan, origins, guard, config.zone);
-    const faults = [...notRunnable(parsed.plan), ...refused];
+    const excesses = plannedExcesses(parsed.plan, config.ceilings).map(overCeiling);
+    const faults = [...notRunnable(parsed.plan), ...refused, ...excesses];
     if (faults.length > 0) return { ok: false, faults };
     const { level, features } = requiredLevel(parsed.plan);
     if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)

@@ -28,6 +28,13 @@ export function needsUpgrade(features: readonly string[], names: readonly string
   );
 }
 
+export const CEILING_ADVICE = "ask for less, or have the swarm's operator raise the ceiling";
+
+/** Creates the error for a plan that passes a ceiling. `excess` comes from `plannedExcesses`. */
+export function overCeiling(excess: string): PlanDiagnostic {
+  return planDiagnostic(`the run asks for ${excess}; ${CEILING_ADVICE}`);
+}
+
 /** Creates a diagnostic that applies to the whole plan and not to a particular line. */
 function planDiagnostic(message: string): PlanDiagnostic {
   return { path: "", line: 1, column: 1, message };

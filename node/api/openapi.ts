@@ -94,6 +94,20 @@ const MEMBER = {
   outdated: { type: "boolean", description: "Whether the member runs an older release than this agent" },
   shortOfCpu: { type: "boolean", description: "Present if the member has been short of CPU in the last 10 s" },
 };
+const CHECKS = shape("What the members have found out about themselves", {
+  problems: list(
+    shape("A problem", { agent: TEXT, kind: { ...TEXT, description: "clock, receiver or stateFolder" }, text: TEXT }),
+  ),
+  ceilings: list(
+    shape("The lowest ceiling of one kind, and an agent that has it", {
+      kind: { ...TEXT, description: "rate, vus or duration" },
+      limit: { ...NUMBER, description: "Iterations per second, VUs or milliseconds" },
+      agent: TEXT,
+    }),
+  ),
+  withOtherCeilings: { ...list(TEXT), description: "The members that would allow more" },
+  unchecked: { ...list(TEXT), description: "The members that are too old to be asked, or have not responded" },
+});
 const SWARM = shape("Information about the swarm", {
   self: TEXT,
   quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },
@@ -254,6 +268,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/runs/:run/again": { response: { 201: PUBLISHED } },
   "POST /api/v1/runs/:run/stop": STOP,
   "POST /api/v1/stop": STOP,
+  "GET /api/v1/checks": { response: { 200: CHECKS } },
   "GET /api/v1/members": { response: { 200: SWARM } },
   "GET /api/v1/swarm": {
     response: { 200: shape("Information about the swarm", { swarm: TEXT, asksOperators: FLAG }) },

@@ -129,6 +129,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     },
   );
 
+  const checks =
+    "Ask every member for its ceilings, and for problems with its clock, its receivers and its state folder";
+  server.get("/api/v1/checks", { schema: { summary: checks } }, () => agent().checks.ofSwarm());
+
   const swarm = "Get the swarm's name for permits, and whether this agent requires permits";
   server.get("/api/v1/swarm", { schema: { summary: swarm } }, async () => ({
     swarm: agent().swarm,

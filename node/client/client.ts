@@ -1,5 +1,6 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
+import type { Checked } from "../agent/checks.ts";
 import type { MemberView } from "../agent/member-view.ts";
 import type { RunView } from "../agent/run-view.ts";
 import type { Stopped } from "../agent/stop.ts";
@@ -220,6 +221,18 @@ export async function fetchMembers(caller: Caller): Promise<MembersResponse> {
   const json = await caller.call({ method: "GET", path: "/api/v1/members" });
   if (Array.isArray(json["members"])) return json as unknown as MembersResponse;
   throw unexpectedResponse("the agent's response is not a list of members");
+}
+
+/** Has an agent ask all members for their checks. Resolves to null if it is too old for that. Throws like `call`. */
+export async function fetchChecks(caller: Caller): Promise<Checked | null> {
+  try {
+    const json = await caller.call({ method: "GET", path: "/api/v1/checks" });
+    if (Array.isArray(json["problems"])) return json as unknown as Checked;
+    throw unexpectedResponse("the agent's response is not a list of checks");
+  } catch (error) {
+    if (error instanceof RefusedError && error.status === 404) return null;
+    throw error;
+  }
 }
 
 /**

@@ -11,6 +11,9 @@ const REASONS: Readonly<Record<string, string>> = {
 
 export function fileReason(error: unknown, operation: "read" | "write"): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? "";
+  // Node reports a missing folder if a recursive mkdir fails on a read-only disk.
+  if (code === "ENOENT" && (error as NodeJS.ErrnoException).syscall === "mkdir")
+    return "the folder cannot be created there";
   if (code === "ENOENT") return operation === "read" ? "there is no such file" : "there is no such folder";
   if (code === "EACCES" || code === "EPERM") return `this user may not ${operation} it`;
   return REASONS[code] ?? (error instanceof Error ? error.message : String(error));

@@ -71,6 +71,7 @@ export class Mesh implements Network {
   readonly messages: Calls;
   readonly pushes: Calls;
   readonly stops: Calls;
+  readonly checks: Calls;
   readonly #host: Host;
   readonly #options: MeshOptions;
   readonly #links: Links;
@@ -128,6 +129,7 @@ export class Mesh implements Network {
     this.samples = new Calls(host, streamEvents, "/loadswarm/samples/1");
     this.values = new Calls(host, streamEvents, "/loadswarm/values/1");
     this.stops = new Calls(host, streamEvents, "/loadswarm/stops/1");
+    this.checks = new Calls(host, streamEvents, "/loadswarm/checks/1");
     this.messages = new Calls(host, streamEvents, "/loadswarm/messages/1");
     const wasMember = (peer: string): boolean => this.#wasMember(peer);
     this.pushes = new Calls(host, { ...streamEvents, isMember: wasMember }, "/loadswarm/pushes/1");

@@ -26,6 +26,8 @@ export interface Network {
   readonly pushes: CallNetwork;
   /** Carries a stop to the members that may have load without a run. */
   readonly stops: CallNetwork;
+  /** Carries the members' checks of themselves, for `status`. */
+  readonly checks: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
   broadcast(frame: Frame): void;
@@ -151,6 +153,7 @@ export const SOLO: Network = {
   messages: { ...NO_CALLS, accept: () => Promise.resolve(), open: () => Promise.reject(new Error("it has no peers")) },
   pushes: NO_CALLS,
   stops: NO_CALLS,
+  checks: NO_CALLS,
   send() {},
   broadcast() {},
   hold() {},

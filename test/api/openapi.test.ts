@@ -44,6 +44,7 @@ it("the document lists every route", () => {
   );
   assert.deepEqual(routes.sort(), [
     "GET /",
+    "GET /api/v1/checks",
     "GET /api/v1/events",
     "GET /api/v1/members",
     "GET /api/v1/openapi.json",

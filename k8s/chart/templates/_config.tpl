@@ -2,6 +2,9 @@
 {{- define "loadswarm.options" -}}
 {{- $data := (include "loadswarm.source" (dict "root" . "file" "base/config.yaml") | fromYaml).data }}
 {{- $_ := set $data "LOADSWARM_ALLOW_TARGET" (join "," .Values.allowTargets) }}
+{{- with .Values.allowRate }}{{ $_ := set $data "LOADSWARM_ALLOW_RATE" (toJson .) }}{{ end }}
+{{- with .Values.allowVus }}{{ $_ := set $data "LOADSWARM_ALLOW_VUS" (toJson .) }}{{ end }}
+{{- with .Values.allowDuration }}{{ $_ := set $data "LOADSWARM_ALLOW_DURATION" . }}{{ end }}
 {{- with .Values.operators }}{{ $_ := set $data "LOADSWARM_OPERATORS" (join "," .) }}{{ end }}
 {{- $_ := set $data "LOADSWARM_LOG_LEVEL" .Values.logLevel }}
 {{- with .Values.remoteWrite.url }}{{ $_ := set $data "LOADSWARM_REMOTE_WRITE_URL" . }}{{ end }}

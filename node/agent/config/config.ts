@@ -13,6 +13,7 @@ import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { allowEntryError, type GuardPolicy } from "../../net/guard.ts";
 import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
 import { MAX_FILES_SIZE_BYTES } from "../../plan/defaults.ts";
+import { type Ceiling, CEILING_KINDS, type CeilingKind } from "../../plan/schedule/ceilings.ts";
 import { toolOfDocument } from "../../plan/tools.ts";
 import { type NamedPrograms, PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { isOperator } from "../../wire/permit.ts";
@@ -45,6 +46,8 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly timing?: string;
   readonly swarmKeyFile: string | null;
   readonly allowTargets: readonly string[];
+  /** The limits of `--allow-rate`, `--allow-vus` and `--allow-duration`. */
+  readonly ceilings?: Readonly<Record<CeilingKind, number | null>>;
   /** The agent runs only plans signed with one of these public keys. If there are none, it runs any plan. */
   readonly operators?: readonly string[];
   /** A canonical plan document that the agent publishes at startup (`--publish`). It needs no operator's signature. */
@@ -102,6 +105,7 @@ export interface CheckedConfig extends Threads {
   readonly usesTimestamps: boolean;
   readonly swarmKey: Uint8Array | null;
   readonly guard: GuardPolicy;
+  readonly ceilings: readonly Ceiling[];
   readonly operators: readonly string[];
   readonly planAtStart: string | null;
   readonly targetUrl: string | null;
@@ -144,6 +148,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   const swarmKey = config.swarmKeyFile === null ? null : readSwarmKey(config.swarmKeyFile);
   checkOwnScript(config);
   if (listen !== null) checkListen(listen, swarmKey);
+  const name = config.name === "" ? `${hostname()}-${process.pid}` : config.name;
   return {
     listen,
     advertise: advertiseOf(config, swarmKey),
@@ -151,13 +156,14 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     health,
     join: config.join.map((place) => parseHostPort(place, "--join")),
     joinNames: config.joinDns.map((place) => parseHostPort(place, "--join-dns")),
-    name: config.name === "" ? `${hostname()}-${process.pid}` : config.name,
+    name,
     zone: config.zone,
     node: config.node,
     ...threadsFor(workers),
     usesTimestamps: timing === "kernel",
     swarmKey,
     guard: guardOf(config.allowTargets, listen),
+    ceilings: ceilingsOf(config, name),
     operators: checkOperators(config.operators ?? []),
     planAtStart: config.planAtStart ?? null,
     targetUrl: checkTargetUrl(config.targetUrl ?? null),
@@ -176,6 +182,13 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     stateDir: config.stateDir ?? null,
     apiAccess: checkApiAccess(config, api),
   };
+}
+
+function ceilingsOf({ ceilings }: AgentConfig, agent: string): Ceiling[] {
+  return CEILING_KINDS.flatMap((kind) => {
+    const limit = ceilings?.[kind] ?? null;
+    return limit === null ? [] : { kind, limit, agent };
+  });
 }
 
 function checkPrograms(config: AgentConfig): Programs {

@@ -8,6 +8,7 @@ import type { CheckedConfig } from "../config/config.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
 import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "./agent-metrics.ts";
+import type { PushFailures } from "./push-failures.ts";
 import type { RelayPeers } from "./push-relay.ts";
 import type { AgentSamples } from "./samples.ts";
 
@@ -18,6 +19,7 @@ export interface PushSources {
   readonly samples: AgentSamples;
   /** A solo agent has no peers. */
   readonly peers: RelayPeers | undefined;
+  readonly failures: PushFailures;
   readonly log: Logger;
   now(): number;
 }
@@ -41,7 +43,7 @@ export async function startPushes({ remoteWrite, otlp }: CheckedConfig, sources:
 
 async function startOtlp(
   config: CheckedOtlp & { readonly url: string },
-  { identity, metrics, now, log }: PushSources,
+  { identity, metrics, failures, now, log }: PushSources,
 ): Promise<Push> {
   const { OtlpExport } = await import("../../outputs/otlp/otlp.ts");
   const { resourceOf } = await import("../../outputs/otlp/resource.ts");
@@ -58,7 +60,10 @@ async function startOtlp(
     },
     collect: withNewExemplars(() => metrics.read()),
     now,
-    onEvent: (status) => logOtlpStatus(status, log),
+    onEvent(status) {
+      failures.note("the OTLP export", status);
+      logOtlpStatus(status, log);
+    },
     onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
   metrics.exporterReadings.push(() => push.readings());
@@ -71,7 +76,7 @@ async function startOtlp(
 
 async function startRemoteWrite(
   config: CheckedRemoteWrite,
-  { identity, metrics, peers, now, log }: PushSources,
+  { identity, metrics, peers, failures, now, log }: PushSources,
 ): Promise<Push> {
   const { RemoteWrite } = await import("../../outputs/remote-write/remote-write.ts");
   const relay = peers && new (await import("./push-relay.ts")).PushRelay(peers, String(config.receiver.url));
@@ -85,7 +90,10 @@ async function startRemoteWrite(
     common: ["loadswarm", identity.name, identity.node, identity.zone],
     collect: withNewExemplars(() => metrics.read()),
     now,
-    onEvent: (status) => logRemoteWriteStatus(status, log),
+    onEvent(status) {
+      failures.note("remote write", status);
+      logRemoteWriteStatus(status, log);
+    },
     onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
   metrics.exporterReadings.push(() => push.readings());
@@ -93,7 +101,10 @@ async function startRemoteWrite(
   return push;
 }
 
-async function startK6Push(config: CheckedRemoteWrite, { identity, samples, now, log }: PushSources): Promise<Push> {
+async function startK6Push(
+  config: CheckedRemoteWrite,
+  { identity, samples, failures, now, log }: PushSources,
+): Promise<Push> {
   const { K6Push } = await import("./k6-push.ts");
   const push = new K6Push({
     ...config,
@@ -103,10 +114,11 @@ async function startK6Push(config: CheckedRemoteWrite, { identity, samples, now,
     log,
     now,
     record: (run) => samples.recordOf(run),
-    onEvent: (status) =>
-      status.kind === "histogramsOff"
-        ? log.warn(status, "the receiver has native histograms disabled, so k6's trends are pushed only as gauges")
-        : logRemoteWriteStatus(status, log),
+    onEvent(status) {
+      failures.note("remote write with k6's names", status);
+      if (status.kind !== "histogramsOff") logRemoteWriteStatus(status, log);
+      else log.warn(status, "the receiver has native histograms disabled, so k6's trends are pushed only as gauges");
+    },
   });
   samples.listener = (record, batch) => push.take(record, batch);
   return push;

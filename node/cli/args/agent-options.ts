@@ -11,6 +11,7 @@ import {
 } from "../../loader/options/source-options.ts";
 import { option, type OptionSpec } from "../../loader/options/spec.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
+import { CEILINGS } from "./ceiling-options.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -62,6 +63,7 @@ export const AGENT = [
   { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
   { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
   ...ENGINE,
+  ...CEILINGS,
   option(
     "operators",
     "list",

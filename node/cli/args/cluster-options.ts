@@ -4,6 +4,7 @@ import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { LOAD, MIN_AGENTS, QUEUE, SOURCE } from "../../loader/options/source-options.ts";
 import { flag, toggle } from "../../loader/options/spec.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
+import { CEILINGS } from "./ceiling-options.ts";
 import { ALLOW_OBSERVED, BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
@@ -54,6 +55,7 @@ export const UP = {
     flag("patch", "string", "FILE", "apply this strategic merge patch to the agents' pod template; '' removes it"),
     flag("secret", "list", "NAME", "give the agents the keys of this Secret as their secrets; may be repeated"),
     flag("allow-target", "list", "HOST,…", "hosts, addresses and CIDR blocks that may receive load (default: none)"),
+    ...CEILINGS.map(({ name, value, help }) => flag(name, "string", value, `${help}; '' removes that`)),
     flag("remote-write-url", "string", "URL", "push metrics to this Prometheus remote write URL; '' turns that off"),
     flag("remote-write-interval", "duration", "TIME", "time between pushes (default: 5s)", { min: MIN_INTERVAL_MS }),
     flag(

@@ -36,7 +36,8 @@ function amountText(load: number, { unit, steps }: Breakpoint): string {
 
 function conclusion(breakpoint: Breakpoint): string[] {
   const { sustainedRate, limitedBy, firstToFail, partial, steps, unit } = breakpoint;
-  const [noun, flag] = unit === undefined ? ["rate", "--max-rate"] : ["load", "--max-vus"];
+  const noun = unit === undefined ? "rate" : "load";
+  const flag = breakpoint.ceiling ?? (unit === undefined ? "--max-rate" : "--max-vus");
   const range = rangeText(breakpoint, (load) => amountText(load, breakpoint));
   const lines = [
     ...(partial ? ["The search was interrupted."] : []),

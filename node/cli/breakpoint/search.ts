@@ -1,6 +1,7 @@
 // Chooses the rate of each step in the search for the highest rate that a target sustains.
 
 import { usageError } from "../../common/errors.ts";
+import { type Ceiling, ceilingText } from "../../plan/schedule/ceilings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
@@ -43,6 +44,8 @@ export interface Range {
   readonly start: number;
   readonly max: number;
   readonly isUsers: boolean;
+  /** Names the ceiling of the swarm that has lowered `max`. */
+  readonly ceiling?: string;
 }
 
 type RangeFlags = Record<"rate" | "max-rate", number> & Record<"vus" | "max-vus", number | null>;
@@ -57,6 +60,13 @@ export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus":
   const start = vus ?? Math.min(10, max);
   if (start <= max) return { start, max, isUsers: true };
   throw usageError("--max-vus is below --vus", "The search starts at --vus and goes up.");
+}
+
+/** Ends a search at the swarm's ceiling. A start above that stays, so that the swarm refuses it. */
+export function withinCeilings(range: Range, ceilings: readonly Ceiling[]): Range {
+  const ceiling = ceilings.find(({ kind }) => kind === (range.isUsers ? "vus" : "rate"));
+  if (ceiling === undefined || ceiling.limit >= range.max) return range;
+  return { ...range, max: Math.max(range.start, ceiling.limit), ceiling: ceilingText(ceiling) };
 }
 
 /** Returns the number of users for the next step, or null at the end. `servedRate` is no guide to that number. */

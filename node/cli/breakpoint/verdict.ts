@@ -83,6 +83,8 @@ export interface Breakpoint extends Bounds {
   /** The series of `--observe` that changed at `firstFailingRate` by more than the load did. */
   readonly moved?: readonly MovedSeries[];
   readonly maxRate: number;
+  /** Names the ceiling of the swarm, if `maxRate` is that. */
+  readonly ceiling?: string;
   /** Estimates how many agents of the current size could send `maxRate`. Set if the generator was the limit. */
   readonly agentsNeeded?: number;
   readonly partial?: true;

@@ -14,6 +14,9 @@ const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
   cpu: ({ millicores }) => String(millicores / 1000),
   memory: ({ memoryMiB }) => `${memoryMiB}MiB`,
   "allow-target": ({ allowTargets }) => listed(allowTargets),
+  "allow-rate": ({ allowRate }) => String(allowRate ?? ""),
+  "allow-vus": ({ allowVus }) => String(allowVus ?? ""),
+  "allow-duration": ({ allowDurationMs }) => (allowDurationMs === undefined ? "" : formatDuration(allowDurationMs)),
   "remote-write-url": ({ remoteWriteUrl }) => remoteWriteUrl,
   "remote-write-interval": ({ intervalMs }) => (intervalMs === undefined ? "" : formatDuration(intervalMs)),
   "remote-write-histograms": ({ histograms = "" }) => histograms,
@@ -63,6 +66,10 @@ export function harmOf(change: Change): string | null {
   if (dropped("secrets").length > 0) return `the agents would lose the Secret ${dropped("secrets").join(", ")}`;
   if (dropped("allowTargets").length > 0)
     return `the agents could no longer load ${dropped("allowTargets").join(", ")}, because --allow-target replaces the list`;
+  const isLowered = (key: "allowRate" | "allowVus" | "allowDurationMs"): boolean =>
+    (after[key] ?? Infinity) < (before[key] ?? Infinity);
+  if (isLowered("allowRate") || isLowered("allowVus") || isLowered("allowDurationMs"))
+    return "the agents could stop it at their lower ceiling";
   const lost = programsOf(before).find((program) => !programsOf(after).includes(program));
   if (lost !== undefined) return `the agents could no longer run ${lost.tests}`;
   if (before.zone !== after.zone) return "the agents would leave their zone";

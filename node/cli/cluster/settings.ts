@@ -9,8 +9,10 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { ownVersion } from "../../common/version.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { parseOption } from "../../loader/options/spec.ts";
 import type { Plan } from "../../plan/types.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
+import { CEILINGS } from "../args/ceiling-options.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { capacityFor } from "../capacity/capacity.ts";
 import { type PushingSwarm, type PushSettings, pushesSentence } from "../capacity/pushes.ts";
@@ -41,6 +43,10 @@ export interface Settings extends Site, Placement, PushSettings {
   /** The names of the Secrets whose keys tests may read. */
   readonly secrets?: readonly string[];
   readonly allowTargets: readonly string[];
+  /** The ceilings are in iterations per second, VUs and milliseconds. */
+  readonly allowRate?: number | undefined;
+  readonly allowVus?: number | undefined;
+  readonly allowDurationMs?: number | undefined;
   readonly remoteWriteUrl: string;
   /** Flags such as `hasLocust`, which say whether the image includes that tool. */
   readonly [field: `has${string}`]: boolean | undefined;
@@ -114,10 +120,21 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ),
     ...(pullSecret !== null && { pullSecret }),
     ...(historyClaim !== null && { historyClaim }),
+    ...givenCeilings(values),
     ...givenPushes(values),
     ...givenPlacement(values),
     ...givenSite(values),
   };
+}
+
+function givenCeilings(values: Invocation<"up">["values"]): Partial<Settings> {
+  const fields = { "allow-rate": "allowRate", "allow-vus": "allowVus", "allow-duration": "allowDurationMs" } as const;
+  const given = CEILINGS.flatMap((spec) => {
+    const text = values[spec.name];
+    if (text === null) return [];
+    return [[fields[spec.name], text === "" ? undefined : parseOption(spec, text, `--${spec.name}`, "USAGE")]];
+  });
+  return Object.fromEntries(given);
 }
 
 function checkSecret(name: string): string {

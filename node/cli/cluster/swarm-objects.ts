@@ -1,6 +1,7 @@
 // Builds the Kubernetes objects for `up` from a Kustomize overlay plus the components `api` and `allow-scripts`.
 
 import { usageError } from "../../common/errors.ts";
+import { formatDuration } from "../../plan/syntax/units.ts";
 import {
   API_SERVICE,
   CHECKSUM,
@@ -61,10 +62,14 @@ function pullSecretsOf({ pullSecret }: Settings): Fields {
 
 function configOf(settings: Settings, operator: string): KubeObject {
   const { allowTargets, remoteWriteUrl, intervalMs, histograms, detail, zone, join } = settings;
+  const { allowRate, allowVus, allowDurationMs } = settings;
   const config = manifest("base/config.yaml");
   config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
   Object.assign(config["data"], {
     ...(allowTargets.length > 0 && { LOADSWARM_ALLOW_TARGET: allowTargets.join(",") }),
+    ...(allowRate !== undefined && { LOADSWARM_ALLOW_RATE: String(allowRate) }),
+    ...(allowVus !== undefined && { LOADSWARM_ALLOW_VUS: String(allowVus) }),
+    ...(allowDurationMs !== undefined && { LOADSWARM_ALLOW_DURATION: formatDuration(allowDurationMs) }),
     LOADSWARM_ALLOW_SCRIPTS: "true",
     LOADSWARM_OPERATORS: operator,
     LOADSWARM_API_TOKEN_FILE: TOKEN_FILE,

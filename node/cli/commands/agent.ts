@@ -109,6 +109,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     timing: values.timing,
     swarmKeyFile: values["swarm-key"],
     allowTargets: values["allow-target"],
+    ceilings: { rate: values["allow-rate"], vus: values["allow-vus"], duration: values["allow-duration"] },
     operators: values.operators,
     planAtStart: plan?.document ?? null,
     planAtStartBlobs: plan?.blobs ?? new Map(),

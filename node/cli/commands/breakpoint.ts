@@ -2,6 +2,7 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { fetchChecks } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -10,6 +11,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import type { Ceiling } from "../../plan/schedule/ceilings.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
@@ -19,7 +21,7 @@ import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
-import { type Range, nextLoad, rangeOf } from "../breakpoint/search.ts";
+import { type Range, nextLoad, rangeOf, withinCeilings } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
 import { bounded } from "../follow/bounded-source.ts";
@@ -59,7 +61,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io), io) };
   const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null, "warm-up": null }, io);
   io.ownSwarm?.expect(loaded, {});
-  const range = rangeOf(loaded.plan, values);
+  let range = rangeOf(loaded.plan, values);
   warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>
     values[name] === null ? [] : [{ flag: `--${name}`, file: values[name] }],
@@ -71,11 +73,15 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const steps: Step[] = [];
   let code: number = EXIT.interrupted;
   try {
-    code = await withGenerator(invocation, loaded, (start) => search(invocation, loaded, range, start, steps, text));
+    code = await withGenerator(invocation, loaded, (start, ceilings) => {
+      range = withinCeilings(range, ceilings);
+      return search(invocation, loaded, range, start, steps, text);
+    });
     return code;
   } finally {
     // The steps so far have taken minutes, so they are reported even if the swarm is lost.
-    const result = breakpointOf(loaded.plan.name, steps, range.max, code !== EXIT.pass);
+    const { max, ceiling } = range;
+    const result = { ...breakpointOf(loaded.plan.name, steps, max, code !== EXIT.pass), ...(ceiling && { ceiling }) };
     const render = (flag: string): string =>
       flag === "--html" ? breakpointPage(result) : printableLines(`${JSON.stringify(result, null, 2)}\n`);
     if (steps.length > 0)
@@ -90,7 +96,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
 async function withGenerator(
   { values, positionals, io }: Invocation<"breakpoint">,
   loaded: Loaded,
-  use: (start: Start) => Promise<number>,
+  use: (start: Start, ceilings: readonly Ceiling[]) => Promise<number>,
 ): Promise<number> {
   const file = maskUrl(positionals[0]!);
   if (values.to === null) {
@@ -99,18 +105,19 @@ async function withGenerator(
       { ...local, ...localPrograms(loaded.plan, values, io), localZones: zonesNeededBy(loaded.plan) },
       loaded.hasCode,
       io,
-      (swarm) => use((document) => swarm.start(document, file, loaded.blobs)),
+      (swarm) => use((document) => swarm.start(document, file, loaded.blobs), []),
     );
   }
   const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   let after: string | undefined;
-  return use(async (document) => {
+  const start: Start = async (document) => {
     const plan = { ...loaded, ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator, after }, io);
     after = response.run;
     return bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
-  });
+  };
+  return use(start, (await fetchChecks(client))?.ceilings ?? []);
 }
 
 /** Runs the search, appending each finished step to `steps`. Resolves to the exit code. */

@@ -1,9 +1,10 @@
 // `loadswarm status` lists the members and the runs of a swarm, or of every swarm in a namespace.
 
+import type { Checked } from "../../agent/checks.ts";
 import { type RunView, targetOf } from "../../agent/run-view.ts";
-import { fetchMembers, fetchRuns, fetchSummary, type MembersResponse } from "../../client/client.ts";
+import { fetchChecks, fetchMembers, fetchRuns, fetchSummary, type MembersResponse } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
-import { EXIT } from "../../common/errors.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
@@ -11,6 +12,7 @@ import { percent, trim } from "../../summary/format.ts";
 import { queuedText } from "../../summary/queued.ts";
 import { allSwarms, askAll, joined, swarmText } from "../follow/all-swarms.ts";
 import type { Invocation } from "../invocation.ts";
+import { checksText } from "../output/checks-text.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
@@ -28,6 +30,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   const { answered, errors } = await askAll(await allSwarms(values, io), async ({ client, to }) => ({
     ...(to !== null && { to }),
     ...(await fetchMembers(client)),
+    ...(await checksOf(client, io)),
     runs: await Promise.all((await fetchRuns(client, true)).map((run) => withTarget(run, client))),
   }));
   if (answered.length === 0) throw joined(errors);
@@ -49,7 +52,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   return EXIT.pass;
 }
 
-function print(swarm: MembersResponse, runs: readonly RunView[], io: Io): void {
+function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly RunView[], io: Io): void {
   const members = swarm.members.map(({ id, name, zone, state, weight, share, api, outdated, shortOfCpu }) => [
     `${id === swarm.self ? "*" : " "} ${name}`,
     zone || "-",
@@ -70,6 +73,7 @@ function print(swarm: MembersResponse, runs: readonly RunView[], io: Io): void {
   if (short > 0) io.stdout.write(`\nshort of CPU: ${short} of ${members.length} members ${SHORT_OF_CPU}`);
   const outdated = swarm.members.filter((one) => one.outdated).length;
   if (outdated > 0) io.stdout.write(`\noutdated: ${outdated} of ${members.length} members ${OUTDATED}`);
+  if (swarm.checks !== undefined) io.stdout.write(checksText(swarm.checks));
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
@@ -92,6 +96,18 @@ function print(swarm: MembersResponse, runs: readonly RunView[], io: Io): void {
     ]);
     io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "TARGET", "OWNER", "OUTCOME"], rows));
     if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
+  }
+}
+
+/** The members and runs are shown even if the checks fail. */
+async function checksOf(client: FailoverClient, io: Io): Promise<{ checks?: Checked }> {
+  try {
+    const checks = await fetchChecks({ call: (request) => client.call(request, 0) });
+    return checks === null ? {} : { checks };
+  } catch (error) {
+    if (!(error instanceof LoadswarmError)) throw error;
+    warn(`the members were not checked: ${error.message}`, io);
+    return {};
   }
 }
 

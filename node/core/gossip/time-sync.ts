@@ -19,6 +19,9 @@ import {
   MAX_CLOCK_UNCERTAINTY_MS,
 } from "../limits.ts";
 
+/** A wall clock is off if it is further than this from swarm time. A lower value would make the swarm form anew more often. */
+export const MAX_CLOCK_OFFSET_MS = 2000;
+
 /**
  * A sample is the result of one timestamp exchange: the neighbour's swarm time minus local time, and the maximum error
  * of that offset.

@@ -64,6 +64,7 @@ const REFUSALS = {
   "a bad number of cores": [{}, [...UP, "--cpu", "two"], /not a number of cores/],
   "memory without a unit": [{}, [...UP, "--memory", "512"], /below 256MiB.*unit/s],
   "a bad image": [{}, [...UP, "--image", "my image"], /not the name of an image/],
+  "a ceiling of 0": [{}, [...UP, "--allow-rate", "0"], /--allow-rate: "0" is not at least/],
   "a URL as a target": [{}, [...UP, "--allow-target", "http://shop/"], /--allow-target "http:\/\/shop\/"/],
   "a password in a URL": [{}, [...UP, "--remote-write-url", "http://a:b@c/"], /contains a user or password/],
   "no right to make the namespace": [
@@ -132,6 +133,17 @@ describe("up", { concurrency: 4 }, () => {
     const { replicas, template } = find(applied, "Deployment/loadswarm").spec;
     const resources = { requests: { cpu: "250m", memory: "2Gi" }, limits: { cpu: "1", memory: "2Gi" } };
     assert.partialDeepStrictEqual([replicas, template.spec.containers[0]], [7, { image: "r.test/l:1", resources }]);
+  });
+
+  it("keeps, sets and removes ceilings", async () => {
+    const objects = installed({ allowRate: 100, allowVus: 10 });
+    const { applied, shown } = await up({ objects }, "--allow-vus", "", "--allow-duration", "2h");
+    const { LOADSWARM_ALLOW_RATE, LOADSWARM_ALLOW_VUS, LOADSWARM_ALLOW_DURATION } = find(
+      applied,
+      "ConfigMap/loadswarm",
+    ).data;
+    assert.deepEqual([LOADSWARM_ALLOW_RATE, LOADSWARM_ALLOW_VUS, LOADSWARM_ALLOW_DURATION], ["100", undefined, "2h"]);
+    assert.match(shown, /--allow-vus changes from 10 to none/);
   });
 
   it("makes only the keys that an interrupted up has left out, with the token that exists", async () => {
