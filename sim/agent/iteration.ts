@@ -20,6 +20,8 @@ export interface Behaviour {
   send(k: number, atMs: number): boolean;
   /** Receives the time that an iteration still had to go, if it is interrupted after its request. */
   onCutShort(leftMs: number): void;
+  /** Receives the result of setup with which an iteration began, whenever it could send a request. */
+  readonly onToken: ((data: string, atMs: number) => void) | null;
   /** Receives each period in which the VU could have sent requests. */
   readonly onRun: ((vu: number, fromMs: number, toMs: number) => void) | null;
 }
@@ -33,6 +35,7 @@ export class SimulatedIteration implements Iteration {
   readonly #k: number;
   #onEnd: OnEnded | null;
   #beganMs = 0;
+  #setupData = "";
   #endsMs = Number.POSITIVE_INFINITY;
   /** The VU has been able to send since this virtual time. */
   #openSinceMs = 0;
@@ -49,6 +52,7 @@ export class SimulatedIteration implements Iteration {
     const pacingMs = intendedMs === null ? null : startMs - intendedMs;
     context.arena.started(context.scenario, context.intervalOf(startMs), pacingMs);
     this.#beganMs = this.#openSinceMs = thread.nowMs;
+    this.#setupData = context.resources?.setupData ?? "";
     this.#send();
     this.#wait();
   }
@@ -65,6 +69,7 @@ export class SimulatedIteration implements Iteration {
   #send(): void {
     const { thread, send, durationMsOf, cpuMs } = this.#behaviour;
     if (!send(this.#k, EPOCH_MS + thread.nowMs)) return;
+    this.#behaviour.onToken?.(this.#setupData, EPOCH_MS + thread.nowMs);
     this.#endsMs = thread.nowMs + durationMsOf(this.vu);
     if (cpuMs() > 0) thread.compute(cpuMs());
   }
@@ -77,10 +82,13 @@ export class SimulatedIteration implements Iteration {
 
   #step(): void {
     if (this.#onEnd === null) return;
-    const { thread, context } = this.#behaviour;
+    const { thread, context, onToken } = this.#behaviour;
     this.#noteRun();
     if (this.#endsMs === Number.POSITIVE_INFINITY && context.gate.isOpen()) this.#send();
     if (thread.nowMs < this.#endsMs) return this.#wait();
+    // The iteration ends with another request, which waits for the lease like any other.
+    if (onToken !== null && !context.gate.isOpen()) return thread.later(() => this.#step(), STEP_MS);
+    onToken?.(this.#setupData, EPOCH_MS + thread.nowMs);
     context.arena.completed(context.scenario, thread.nowMs - this.#beganMs);
     this.#end();
   }

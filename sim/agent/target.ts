@@ -22,10 +22,13 @@ export class Target {
   readonly spans = new Map<string, { firstMs: number; lastMs: number }>();
   /** The time that interrupted iterations would still have taken after their hits. */
   cutShortMs = 0;
+  /** Each time at which an iteration could have sent the result of a setup, with that result. */
+  readonly tokens: { readonly data: string; readonly atMs: number }[] = [];
 
-  seenFrom(zone: string): Pick<Target, "hit" | "run" | "cutShort" | "couldSend"> {
+  seenFrom(zone: string): Pick<Target, "hit" | "run" | "cutShort" | "couldSend" | "tokens"> {
     if (zone === "") return this;
     return {
+      tokens: this.tokens,
       run: (vu, fromMs, toMs) => this.run(vu, fromMs, toMs),
       cutShort: (leftMs) => this.cutShort(leftMs),
       couldSend: (key, atMs) => this.couldSend(key, atMs),

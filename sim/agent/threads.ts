@@ -51,7 +51,7 @@ export interface ThreadsOptions {
   readonly index: number;
   readonly queue: EventQueue;
   readonly clock: LocalClock;
-  readonly target: Pick<Target, "hit" | "run" | "cutShort" | "couldSend">;
+  readonly target: Pick<Target, "hit" | "run" | "cutShort" | "couldSend" | "tokens">;
   readonly threading?: Threading | undefined;
   /** Runs a function in the agent's main thread. */
   readonly later: Later;
@@ -89,7 +89,7 @@ export class Threads {
   }
 
   assign(assignment: Assignment): void {
-    this.#engine.assign(assignment, { inputs: NO_INPUTS, isResumed: false });
+    this.#engine.assign(assignment, { inputs: { ...NO_INPUTS, setupData: assignment.setupData ?? null }, isResumed: false });
   }
 
   #poolOf({ workers, settings, onMessage }: ThreadPoolOptions): LoadThreads {
@@ -151,6 +151,7 @@ export class Threads {
         return number >= 0;
       },
       onCutShort: (leftMs) => target.cutShort(leftMs),
+      onToken: plan.renewEveryMs === undefined ? null : (data, atMs) => target.tokens.push({ data, atMs }),
       onRun: isLasting || hasFollowers(plan) || threading?.notesSpans ? onRun : null,
     };
     return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release: () => {} };

@@ -6,16 +6,19 @@ import type { Scenario } from "../../node/plan/types.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
 import { keyOf } from "../agent/target.ts";
 import type { Outcome } from "./run.ts";
+import { tokenViolationsOf } from "./tokens.ts";
 import type { Trial } from "./trial.ts";
 
 /** Without a fault, a follower starts within this time after its predecessors have ended, or within its `startTime` more. */
 const START_WITHIN_MS = 3000;
 /** The agents' clocks differ from the target's by up to this much. */
 const CLOCK_ERROR_MS = 5;
-/** A renewed value reaches every engine within this time after its attempt began. */
-const SPREADS_MS = 1000;
+/** A renewed value reaches every engine within this time after its attempt has ended. */
+const SPREADS_MS = 700;
 /** After a fault has begun, the swarm may need this long until it renews as usual. */
 const DISTURBED_MS = 30_000;
+/** After a fault has ended, the swarm may need this long to be whole again. */
+const REJOIN_MS = 16_000;
 
 /** Returns a description of everything that went wrong. */
 export function violationsOf(trial: Trial, outcome: Outcome): string[] {
@@ -25,10 +28,11 @@ export function violationsOf(trial: Trial, outcome: Outcome): string[] {
     ...(world.target.duplicates > 0 ? [`${world.target.duplicates} iterations ran twice`] : []),
     ...trial.plan.scenarios.flatMap((scenario, index) => ofFollower(scenario, index, trial, outcome)),
     ...ofRenewals(trial, outcome),
+    ...(Number.isFinite(trial.login.tokenLifeMs) ? tokenViolationsOf(trial, outcome) : []),
   ];
 }
 
-function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome: Outcome): string[] {
+function ofFollower(follower: Scenario, index: number, { plan, agents }: Trial, outcome: Outcome): string[] {
   const { world, run, struck, startAtMs: runStartMs } = outcome;
   const { name, after, executor } = follower;
   if (after === undefined) return [];
@@ -52,6 +56,12 @@ function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome:
     faults.push(`${name} began ${startMs - firstMs} ms before the start in the summary`);
   const isLossless = struck.every(({ kind }) => kind !== "crash" && kind !== "unplug");
   if (isLossless && received !== iterations.started) faults.push(`${name} sent ${received} of ${iterations.started}`);
+  // A single fault costs no more than the part of the load that its agents had, whichever of them has set the start.
+  if (struck.length === 1 && "curve" in executor && !["stop", "scale"].includes(struck[0]!.kind)) {
+    const planned = iterationsOf(executor)!;
+    const least = Math.floor(planned * (0.95 - struck[0]!.agents.length / agents)) - 2;
+    if (received < least) faults.push(`${name} ran ${received} of ${planned}`);
+  }
   if (struck.length > 0) return faults;
   // A predecessor with a duration is not over before its time, even if its last iteration is.
   const plannedEndsMs = plan.scenarios
@@ -68,16 +78,17 @@ function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome:
   return faults;
 }
 
-function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, summary, startAtMs }: Outcome): string[] {
+function ofRenewals({ plan, login }: Trial, { attempts, assigned, struck, summary, startAtMs }: Outcome): string[] {
   const everyMs = plan.renewEveryMs!;
   const tries = attempts.filter(({ phase }) => phase === "renew");
   const passed = attempts.filter(({ phase, hasPassed }) => phase !== "teardown" && hasPassed);
   const isCalm = (fromMs: number, toMs: number): boolean =>
     struck.every(
-      ({ kind, atMs }) => kind === "join" || kind === "scale" || atMs > toMs || atMs + DISTURBED_MS < fromMs,
+      ({ kind, atMs, untilMs }) =>
+        kind === "join" || kind === "scale" || atMs > toMs || Math.max(untilMs + REJOIN_MS, atMs + DISTURBED_MS) < fromMs,
     );
   const newestBy = (atMs: number): number =>
-    passed.findLast(({ beganMs }) => beganMs + SPREADS_MS < atMs)?.beganMs ?? 0;
+    passed.findLast(({ beganMs }) => beganMs + login.takesMs + SPREADS_MS < atMs)?.beganMs ?? 0;
   const faults = [];
   for (const [agent, all] of Map.groupBy(assigned, (one) => one.agent)) {
     if (all.some(({ dataMs }) => !passed.some(({ beganMs }) => beganMs === dataMs)))
@@ -88,14 +99,8 @@ function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, sum
   for (const { phase, beganMs, givenMs } of attempts)
     if (phase !== "setup" && isCalm(beganMs - SPREADS_MS, beganMs) && givenMs < newestBy(beganMs))
       faults.push(`${phase} got an old value`);
-  // A renewal that hangs takes its timeout, and the next one follows a second later.
-  const maxGapMs = everyMs + SPREADS_MS + (renewals.includes("hangs") ? 6000 : 0);
   const endMs = startAtMs + 1000 * summary!.durationSeconds - EPOCH_MS;
   const begunMs = [...attempts.filter(({ phase }) => phase !== "teardown").map(({ beganMs }) => beganMs), endMs];
-  // The first renewal waits for the start time of the run, which the director sets after a poll.
-  for (const [i, atMs] of begunMs.entries())
-    if (i > 1 && atMs - begunMs[i - 1]! > maxGapMs + (isCalm(begunMs[i - 1]!, atMs) ? 0 : DISTURBED_MS))
-      faults.push(`no renewal began for ${atMs - begunMs[i - 1]!} ms`);
   const failed = tries.filter(({ hasPassed }) => !hasPassed).length;
   const expected = (Math.max(...begunMs) - begunMs[0]!) / everyMs;
   if (tries.length > expected + failed + 2 * struck.length + 1) faults.push(`${tries.length} renewals for ${expected}`);

@@ -7,18 +7,20 @@ import type { Agent } from "../agent/agent.ts";
 import { type MakeMachine, productionCore } from "../agent/inspect.ts";
 import type { PhaseEffect } from "../world/processes.ts";
 import { World } from "../world/world.ts";
+import { answerOf } from "./login-server.ts";
 import type { Fault, Trial } from "./trial.ts";
 
 const SETTLE_MS = 6000;
-const PHASE_MS = 300;
+const PREPARE_MS = 300;
 /** No trial lasts this long, unless a run never ends. */
 const MAX_MS = 400_000;
-/** The longest fault is over, and the swarm whole again, this long after it has begun. */
-const HEALED_MS = 30_000;
+/** The swarm is whole again this long after a fault has ended. */
+const HEALED_MS = 16_000;
 
 /** All times count from the beginning of the simulation. The data of an attempt is the time at which it began. */
 export interface Attempt {
   readonly phase: Phase;
+  readonly agent: string;
   readonly beganMs: number;
   readonly givenMs: number;
   hasPassed: boolean;
@@ -32,7 +34,15 @@ export interface Outcome {
   readonly attempts: readonly Attempt[];
   /** Each assignment that an engine has got, with the result of setup in it. */
   readonly assigned: readonly { readonly agent: string; readonly atMs: number; readonly dataMs: number }[];
-  readonly struck: readonly { readonly kind: Fault["kind"]; readonly atMs: number; readonly agent: string }[];
+  readonly struck: readonly Struck[];
+}
+
+export interface Struck {
+  readonly kind: Fault["kind"];
+  readonly atMs: number;
+  readonly untilMs: number;
+  /** The agents that the fault has struck. */
+  readonly agents: readonly string[];
 }
 
 export function runTrial(trial: Trial): Outcome {
@@ -44,7 +54,7 @@ class TrialRunner {
   readonly #world: World;
   readonly #attempts: Attempt[] = [];
   readonly #assigned: Outcome["assigned"][number][] = [];
-  readonly #struck: Outcome["struck"][number][] = [];
+  readonly #struck: Struck[] = [];
   readonly #triggered = new Set<Fault["trigger"]>();
   /** For each agent, the attempt that it runs. */
   readonly #running = new Map<Agent, Attempt>();
@@ -77,7 +87,7 @@ class TrialRunner {
   }
 
   #isOver(): boolean {
-    const isHealed = this.#struck.every(({ atMs }) => this.#world.elapsedMs > atMs + HEALED_MS);
+    const isHealed = this.#struck.every(({ untilMs }) => this.#world.elapsedMs > untilMs + HEALED_MS);
     return isHealed && this.#attempts.some(({ phase, hasPassed }) => phase === "teardown" && hasPassed);
   }
 
@@ -117,19 +127,22 @@ class TrialRunner {
     const agent = isAimed && living.includes(trigger) ? trigger : living[Math.floor(pick * living.length)]!;
     const removes = kind === "crash" || kind === "unplug" || kind === "leave";
     // Without a majority, a swarm rightly does nothing. One that is paused or cut off is out of the view for a while too.
-    const away = this.#struck.filter((one) => one.kind === "partition" || one.kind === "pause").length;
+    const away = this.#struck.filter((one) => one.untilMs > one.atMs).length;
     if (removes && 2 * (++this.#removed + away) >= this.#trial.agents) return;
-    this.#struck.push({ kind, agent, atMs: world.elapsedMs });
+    const others = living.filter((id) => id !== agent);
+    const minority = Math.floor((living.length - 1) / 2);
+    const more = { partition: Math.floor(pick * minority), "pause-majority": minority + 1, "split-all": others.length };
+    const agents = [agent, ...others.splice(0, kind in more ? more[kind as keyof typeof more] : 0)];
+    const lasts = kind in more || kind === "pause";
+    this.#struck.push({ kind, agents, atMs: world.elapsedMs, untilMs: world.elapsedMs + (lasts ? forMs : 0) });
     if (removes) world[kind](agent);
     else if (kind === "join") world.join();
-    else if (kind === "pause") world.pause(agent, forMs);
+    else if (kind === "pause" || kind === "pause-majority") for (const id of agents) world.pause(id, forMs);
     else if (kind === "stop") world.stop(agent, this.#run);
     else if (kind === "scale") world.scale(agent, this.#run, pick < 0.5 ? 0.5 : 2, () => {});
     else {
-      const others = living.filter((id) => id !== agent);
-      const minority = [agent, ...others.splice(0, Math.floor(pick * Math.floor((living.length - 1) / 2)))];
-      const style = forMs % 2 < 1 ? "reject" : "silent";
-      const partition = world.partition({ parts: [], style, oneWay: false }, [minority, others]);
+      const sides = kind === "partition" ? [agents, others] : agents.map((id) => [id]);
+      const partition = world.partition({ parts: [], style: forMs % 2 < 1 ? "reject" : "silent", oneWay: false }, sides);
       this.#after(forMs, () => world.heal(partition));
     }
   }
@@ -137,7 +150,7 @@ class TrialRunner {
   #take(agent: Agent, effect: PhaseEffect): void {
     const world = this.#world;
     if (effect.kind === "prepare")
-      this.#after(PHASE_MS, () => world.input(agent.id, { kind: "prepared", run: effect.run, refusal: null }));
+      this.#after(PREPARE_MS, () => world.input(agent.id, { kind: "prepared", run: effect.run, refusal: null }));
     else if (effect.kind === "runPhase") this.#runPhase(agent, effect);
     else if (effect.kind === "cancelPhase") this.#running.delete(agent);
     else if (effect.kind === "assign")
@@ -145,13 +158,15 @@ class TrialRunner {
   }
 
   #runPhase(agent: Agent, { run, phase, setupData, timeoutMs }: Extract<PhaseEffect, { kind: "runPhase" }>): void {
-    const { renewals } = this.#trial;
-    const count = this.#attempts.filter((one) => one.phase === "renew").length;
-    const end = phase === "renew" ? renewals[count % renewals.length]! : "passed";
-    const attempt = { phase, beganMs: this.#world.elapsedMs, givenMs: Number(setupData), hasPassed: false };
+    const { login } = this.#trial;
+    const beganMs = this.#world.elapsedMs;
+    const attempt = { phase, agent: agent.id, beganMs, givenMs: Number(setupData), hasPassed: false };
     this.#attempts.push(attempt);
     this.#running.set(agent, attempt);
-    this.#after(end === "hangs" ? timeoutMs : PHASE_MS, () => {
+    const agents = this.#attempts.filter((one) => one.phase === "renew").map((one) => one.agent);
+    const answer = phase === "renew" ? answerOf(login, agents, beganMs) : "passed";
+    const end = login.takesMs > timeoutMs ? "hangs" : answer;
+    this.#after(end === "hangs" ? timeoutMs : login.takesMs, () => {
       if (!agent.isRunning || this.#running.get(agent) !== attempt) return;
       attempt.hasPassed = end === "passed";
       const result = attempt.hasPassed

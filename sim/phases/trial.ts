@@ -1,15 +1,19 @@
-// Draws a trial from a seed: a swarm, a plan with scenarios in sequence and a renewal, and what goes wrong meanwhile.
+// Draws a trial from a seed: a swarm, a plan with scenarios in sequence or with a login that expires, and what goes wrong
+// meanwhile.
 
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { inSequence, longestOf } from "../../node/plan/schedule/sequence.ts";
 import type { Executor, Plan, Scenario } from "../../node/plan/types.ts";
 import { Random } from "../base/random.ts";
 import { constantRate } from "../world/plan.ts";
+import type { LoginServer } from "./login-server.ts";
 
 const FAULTS = ["crash", "unplug", "leave", "join", "partition", "pause", "scale", "stop"] as const;
+/** In these, all agents lose their quorum. */
+const QUORUM_FAULTS = ["pause-majority", "split-all"] as const;
 
 export interface Fault {
-  readonly kind: (typeof FAULTS)[number];
+  readonly kind: (typeof FAULTS | typeof QUORUM_FAULTS)[number];
   /**
    * A fault strikes this long after its trigger: the start of the run, or the moment at which an agent first proposes a start,
    * marks one as agreed or begins a renewal. The moments between those steps are too short to be hit by chance.
@@ -28,8 +32,7 @@ export interface Trial {
   readonly plan: Plan;
   /** The iterations of VU v last `iterationMs[v mod length]`. */
   readonly iterationMs: readonly number[];
-  /** How attempts to renew end, in turn. */
-  readonly renewals: readonly ("passed" | "failed" | "hangs")[];
+  readonly login: LoginServer;
   readonly faults: readonly Fault[];
 }
 
@@ -43,9 +46,62 @@ export function trialOf(seed: number): Trial {
     agents: isCalm ? 1 + random.below(7) : 3 + random.below(5),
     plan,
     iterationMs: [random.between(50, 300), random.between(50, 1500)],
-    renewals: isCalm ? ["passed"] : ["passed", random.pick(["passed", "failed", "hangs"] as const), "passed"],
+    login: {
+      takesMs: 300,
+      tokenLifeMs: Number.POSITIVE_INFINITY,
+      inTurn: isCalm ? ["passed"] : ["passed", random.pick(["passed", "failed", "hangs"] as const), "passed"],
+      unreachable: [],
+    },
     faults,
   };
+}
+
+/** Draws one long scenario whose tokens live for two intervals, which is the least that the manual advises. */
+export function loginTrialOf(seed: number): Trial {
+  const random = new Random(seed ^ 0x109);
+  const renewEveryMs = 1000 * (16 + random.below(9));
+  const lastsMs = 4 * renewEveryMs;
+  const base = constantRate("login", 5, lastsMs / 1000, 5000);
+  const [scenario] = base.scenarios as [Scenario];
+  const executor = random.pick<Executor>([scenario.executor, { kind: "constant-vus", vus: 8, durationMs: lastsMs }]);
+  const faults = Array.from({ length: random.below(3) }, (): Fault => ({
+    kind: random.pick(["crash", "unplug", "leave", "join", "partition", "pause", ...QUORUM_FAULTS] as const),
+    ...random.pick([
+      { trigger: "start", afterMs: random.between(0, lastsMs / 2) },
+      { trigger: "renewal", afterMs: random.pick([0, 20, 200]) },
+    ] as const),
+    isAimed: random.next() < 0.6,
+    pick: random.next(),
+    forMs: random.between(500, 2 * renewEveryMs),
+  }));
+  const phases = { setup: scenario.flow, teardown: scenario.flow, renewEveryMs };
+  return {
+    seed,
+    agents: 3 + random.below(4),
+    plan: { ...base, ...phases, scenarios: [{ ...scenario, executor }] },
+    iterationMs: [random.between(100, 400), random.between(100, 900)],
+    login: loginServerOf(random, renewEveryMs),
+    faults,
+  };
+}
+
+function loginServerOf(random: Random, everyMs: number): LoginServer {
+  const healthy: LoginServer = {
+    takesMs: random.between(100, 1500),
+    tokenLifeMs: 2 * everyMs,
+    inTurn: ["passed"],
+    unreachable: [],
+  };
+  const answer = random.pick(["failed", "hangs"] as const);
+  const fromMs = random.between(everyMs, 2 * everyMs);
+  return random.pick<LoginServer>([
+    healthy,
+    healthy,
+    { ...healthy, takesMs: random.between(0.3, 0.8) * everyMs },
+    { ...healthy, inTurn: random.pick([[answer, "passed"], ["failed", answer, "passed"]] as const) },
+    { ...healthy, unreachable: random.pick([[answer], [answer, "failed"]] as const) },
+    { ...healthy, outage: { fromMs, untilMs: fromMs + random.between(0, 2 * everyMs), answer } },
+  ]);
 }
 
 /** The second scenario follows the first. A third follows either or both, or runs beside them. */
