@@ -4,6 +4,7 @@ import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../commo
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { LogLine } from "../engine/resources.ts";
 import type { Plan } from "../plan/types.ts";
+import { renewalWarningsOf } from "../plan/warnings/renewal.ts";
 import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
@@ -89,8 +90,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =
     text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, input.shownName, null));
-  if (plan.renew !== undefined && plan.renewEveryMs === undefined)
-    context.warn("the steps of renew do not run; give their interval with renewEvery or --renew-every");
+  for (const warning of renewalWarningsOf(plan)) context.warn(warning);
   const notice = source.proxiesIn === undefined ? proxyNotice(plan, context.env) : null;
   if (notice !== null) context.warn(notice);
   const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);

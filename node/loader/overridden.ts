@@ -1,18 +1,28 @@
 // Applies the options for load and tags to a plan that was read from a file.
 
+import type { Plan } from "../plan/types.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";
-import { type Document, overrideIterations, overrideLoad, overrideTags } from "./overrides.ts";
+import type { SourceValues } from "./options/source-options.ts";
+import { awaitedLoadWarning, type Document, overrideIterations, overrideLoad, overrideTags } from "./overrides.ts";
 import type { Context, Read } from "./source.ts";
 
 export function withOverrides({ name }: Input, loaded: LoadedPlan, context: Context): Read {
   const document: Document = JSON.parse(loaded.document);
   overrideTags(document, context.options.tag ?? []);
-  const { iterations } = context.options;
-  if (typeof iterations === "number") overrideIterations(document, loaded.plan, iterations, context.options);
-  else {
-    const warning = overrideLoad(document, loaded.plan, name, context.options);
-    if (warning !== null) context.warn(warning);
-  }
+  applyLoadFlags(document, loaded.plan, name, context.options, context);
   return { loaded: name === "-" ? loaded : { ...loaded, files: [name, ...loaded.files] }, document };
+}
+
+export function applyLoadFlags(
+  document: Document,
+  plan: Plan,
+  file: string,
+  values: SourceValues,
+  context: Context,
+): void {
+  const { iterations = null } = values;
+  if (iterations !== null) overrideIterations(document, plan, iterations, values);
+  const warning = iterations === null ? overrideLoad(document, plan, file, values) : awaitedLoadWarning(plan);
+  if (warning !== null) context.warn(warning);
 }

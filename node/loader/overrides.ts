@@ -3,7 +3,8 @@
 import { usageError } from "../common/errors.ts";
 import { isTraceLink, TRACE_LINK_RULE } from "../common/trace-link.ts";
 import { executorDurationMs } from "../plan/schedule/duration.ts";
-import { predecessorsIn } from "../plan/schedule/sequence.ts";
+import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
+import { lastScenariosOf } from "../plan/schedule/sequence.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
 import { FOREVER, FOREVER_MS, isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
@@ -36,26 +37,42 @@ export function usersOf(vus: number, spawnRate: number | null, lengthMs: number)
   return { executor: "ramping-vus", startVUs: 0, stages };
 }
 
-/** Applies --rate, --vus and --duration to `document`. Returns a warning if they leave some scenarios unchanged. */
+/**
+ * Applies --rate, --vus and --duration to the scenarios that no other starts after, so that seeding runs as written. Returns
+ * a warning if that leaves some load unchanged.
+ */
 export function overrideLoad(document: Document, plan: Plan, file: string, values: SourceValues): string | null {
   const { rate = null, duration = null, vus = null } = values;
-  if (vus !== null) {
-    replaceByUsers(document, plan, vus, values["spawn-rate"] ?? null, duration);
-    return null;
-  }
-  if (rate === null && duration === null) return null;
-  const isEndless = plan.scenarios.some(({ executor }) => isForever(executorDurationMs(executor)));
-  if (duration !== null && (isForever(duration) || isEndless)) {
+  if ((rate ?? duration ?? vus) === null) return null;
+  const load = lastScenariosOf(plan);
+  if (vus !== null) replaceByUsers(document, load, vus, values["spawn-rate"] ?? null, duration);
+  else if (duration !== null && [duration, ...load.map(lengthMsOf)].some(isForever)) {
     const warning = overrideLoad(document, plan, file, { ...values, duration: null });
-    if (isForever(duration)) holdForever(document, plan);
-    else endAfter(document, plan, duration);
+    if (isForever(duration)) holdForever(document, load);
+    else endAfter(document, load, duration);
     return warning;
-  }
-  const paced = plan.scenarios.flatMap(({ name, executor }) => ("curve" in executor ? [{ name, executor }] : []));
-  if (rate === null && paced.length !== 1) {
-    stretchAll(document, plan, duration!);
-    return null;
-  }
+  } else if (rate !== null || load.filter(isPaced).length === 1) return overridePaced(document, plan, file, values);
+  else stretchAll(document, load, duration!);
+  return awaitedLoadWarning(plan);
+}
+
+/** Fixed iterations that others wait for are usually seeding. Any other scenario may be the load that the user means. */
+export function awaitedLoadWarning(plan: Plan): string | null {
+  const load = lastScenariosOf(plan);
+  const unchanged = plan.scenarios.filter((one) => !load.includes(one) && !hasFixedIterations(one.executor));
+  if (unchanged.length === 0) return null;
+  return `only the load of ${namesOf(load)} is changed; ${namesOf(unchanged)} will run as written, because of startAfter`;
+}
+
+const namesOf = (scenarios: readonly Scenario[]): string => scenarios.map(({ name }) => name).join(", ");
+const lengthMsOf = ({ executor }: Scenario): number => executorDurationMs(executor);
+const isPaced = (one: Scenario): one is Scenario & { executor: ArrivalRateExecutor } => "curve" in one.executor;
+
+/** --rate also finds a plan's only rate in a scenario that others wait for. */
+function overridePaced(document: Document, plan: Plan, file: string, values: SourceValues): string | null {
+  const { rate = null, duration = null } = values;
+  const load = lastScenariosOf(plan);
+  const paced = (load.some(isPaced) ? load : plan.scenarios).filter(isPaced);
   if (paced.length !== 1) {
     const message = `--rate needs exactly one arrival-rate scenario; ${file} has ${paced.length}`;
     throw usageError(message, `Set the rates in ${file}.`);
@@ -63,9 +80,11 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
   const { name, executor } = paced[0]!;
   const timeFactor = duration === null ? 1 : duration / executorDurationMs(executor);
   scaleArrivals(document.scenarios[name]!, executor, rate, timeFactor);
-  const others = plan.scenarios.filter((scenario) => scenario.name !== name).map((scenario) => scenario.name);
+  const others = plan.scenarios.filter(
+    (one) => one.name !== name && (load.includes(one) || !hasFixedIterations(one.executor)),
+  );
   if (others.length === 0) return null;
-  return `--rate and --duration change only the arrival-rate scenario; ${others.join(", ")} will run as written`;
+  return `--rate and --duration change only the arrival-rate scenario; ${namesOf(others)} will run as written`;
 }
 
 /** Scales a rate curve so that its peak is `rate`. The old peak is never zero, because a plan without load is invalid. */
@@ -96,13 +115,9 @@ function stretched(durationMs: number, factor: number): number | string {
   return isForever(durationMs) ? FOREVER : durationMs * factor;
 }
 
-/**
- * Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged, and so
- * are scenarios that others start after.
- */
-function holdForever(document: Document, plan: Plan): void {
-  const awaited = predecessorsIn(plan);
-  const timed = plan.scenarios.filter(({ executor }, i) => !("iterations" in executor) && !awaited.includes(i));
+/** Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged. */
+function holdForever(document: Document, scenarios: readonly Scenario[]): void {
+  const timed = scenarios.filter(({ executor }) => !hasFixedIterations(executor));
   if (timed.length === 0)
     throw usageError("--duration forever needs --vus here", "The plan counts iterations and has no length.");
   for (const { name, executor } of timed) {
@@ -122,8 +137,8 @@ function holdForever(document: Document, plan: Plan): void {
   }
 }
 
-/** Makes each endless scenario end `lengthMs` after the start of the run. Ramps keep their speed. */
-function endAfter(document: Document, { scenarios }: Plan, lengthMs: number): void {
+/** Makes each endless scenario end `lengthMs` after the start of the load. Ramps keep their speed. */
+function endAfter(document: Document, scenarios: readonly Scenario[], lengthMs: number): void {
   for (const scenario of scenarios.filter(({ executor }) => isForever(executorDurationMs(executor)))) {
     const written = document.scenarios[scenario.name]!;
     const leftMs = lengthMs - (endMsOf(scenario) - FOREVER_MS);
@@ -133,18 +148,29 @@ function endAfter(document: Document, { scenarios }: Plan, lengthMs: number): vo
   }
 }
 
-const endMsOf = ({ startTimeMs, executor }: Scenario): number => startTimeMs + executorDurationMs(executor);
+/** The times of a scenario with `startAfter` count from the end of its predecessors. */
+const delayMsOf = ({ after, startTimeMs }: Scenario): number => after?.delayMs ?? startTimeMs;
+const endMsOf = (scenario: Scenario): number => delayMsOf(scenario) + lengthMsOf(scenario);
 
-/** Stretches all times by one factor, so that the run lasts `lengthMs` and the scenarios keep their order. */
-function stretchAll(document: Document, { scenarios }: Plan, lengthMs: number): void {
-  const factor = lengthMs / Math.max(...scenarios.map(endMsOf));
-  for (const { name, executor, startTimeMs, after } of scenarios) {
+/**
+ * Stretches all times by one factor, so that the load lasts `lengthMs` and the scenarios keep their order. The `maxDuration` of
+ * fixed iterations is only a limit, ten minutes by default, so it counts only if no scenario has a length.
+ */
+function stretchAll(document: Document, scenarios: readonly Scenario[], lengthMs: number): void {
+  const timed = scenarios.filter(({ executor }) => !hasFixedIterations(executor));
+  const factor = lengthMs / Math.max(...(timed.length > 0 ? timed : scenarios).map(endMsOf));
+  for (const scenario of scenarios) {
+    const { name, executor } = scenario;
     const written = document.scenarios[name]!;
-    const delayMs = after?.delayMs ?? startTimeMs;
-    if (delayMs > 0) written["startTime"] = delayMs * factor;
+    const delayMs = delayMsOf(scenario) * factor;
+    if (delayMs > 0) written["startTime"] = delayMs;
     if ("curve" in executor) scaleArrivals(written, executor, null, factor);
     else if (executor.kind === "constant-vus") written["duration"] = executor.durationMs * factor;
-    else if (executor.kind !== "ramping-vus") written["maxDuration"] = executor.maxDurationMs * factor;
+    else if (executor.kind !== "ramping-vus")
+      written["maxDuration"] = Math.min(
+        executor.maxDurationMs * factor,
+        lengthMs > delayMs ? lengthMs - delayMs : Infinity,
+      );
     else
       written["stages"] = executor.stages.map((stage) => ({
         duration: stage.durationMs * factor,
@@ -156,12 +182,11 @@ function stretchAll(document: Document, { scenarios }: Plan, lengthMs: number): 
 /** Applies --vus. All scenarios run at once, like Locust's user classes, and get users in proportion to their load. */
 function replaceByUsers(
   document: Document,
-  plan: Plan,
+  scenarios: readonly Scenario[],
   vus: number,
   spawnRate: number | null,
   durationMs: number | null,
 ): void {
-  const { scenarios } = plan;
   if (vus < scenarios.length) {
     const message = `--vus ${vus} is fewer than the ${scenarios.length} scenarios of the plan`;
     throw usageError(message, "Every scenario needs at least one user.");
@@ -169,7 +194,7 @@ function replaceByUsers(
   if (durationMs === null && scenarios.some(({ executor }) => "iterations" in executor))
     throw usageError("--vus needs --duration here", "The plan has no length. Give it one, or --iterations.");
   const lengthMs = durationMs ?? Math.max(...scenarios.map(endMsOf));
-  replaceExecutors(document, plan, (weights, i) => {
+  replaceExecutors(document, scenarios, (weights, i) => {
     const share = divide(vus, weights)[i]!;
     return usersOf(share, spawnRate === null ? null : (spawnRate * share) / vus, lengthMs);
   });
@@ -177,7 +202,8 @@ function replaceByUsers(
 
 /** Applies --iterations. As in k6, the users of --vus share them, and --duration is the longest that they may take. */
 export function overrideIterations(document: Document, plan: Plan, iterations: number, values: SourceValues): void {
-  const { length } = plan.scenarios;
+  const scenarios = lastScenariosOf(plan);
+  const { length } = scenarios;
   const { rate = null, "spawn-rate": spawnRate = null, duration = null } = values;
   const vus = values.vus ?? length;
   if (rate !== null || spawnRate !== null || isForever(duration ?? 0))
@@ -187,9 +213,9 @@ export function overrideIterations(document: Document, plan: Plan, iterations: n
       `--iterations and --vus must be at least ${length}`,
       "Every scenario needs a user and an iteration.",
     );
-  replaceExecutors(document, plan, (weights, i) => {
+  replaceExecutors(document, scenarios, (weights, i) => {
     const share = divide(iterations, weights)[i]!;
-    const maxDuration = duration ?? document.scenarios[plan.scenarios[i]!.name]!["maxDuration"];
+    const maxDuration = duration ?? document.scenarios[scenarios[i]!.name]!["maxDuration"];
     return {
       executor: "shared-iterations",
       vus: Math.min(share, divide(vus, weights)[i]!),
@@ -199,10 +225,10 @@ export function overrideIterations(document: Document, plan: Plan, iterations: n
   });
 }
 
-/** Gives each scenario a new executor that starts at once. `weights` gives each scenario's share of the original load. */
+/** Gives each scenario a new executor that waits only for `startAfter`. `weights` are their shares of the original load. */
 export function replaceExecutors(
   document: Document,
-  { scenarios }: Plan,
+  scenarios: readonly Scenario[],
   executorOf: (weights: readonly number[], index: number) => Written,
 ): void {
   // A rate cannot be compared with a number of users, so if the plan has both, all scenarios get equal weights.
@@ -210,13 +236,9 @@ export function replaceExecutors(
   const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
   for (const [i, { name, after }] of scenarios.entries()) {
     const executor = executorOf(weights, i);
-    if (after !== undefined && !("iterations" in executor)) {
-      const message = `all scenarios would get their new load at once, but ${name} starts after ${after.names.join(" and ")}`;
-      throw usageError(message, "Set the load in the file, or use a test without startAfter.");
-    }
     const dropped = [
       ...EXECUTOR_KEYS,
-      "startTime",
+      ...(after === undefined ? ["startTime"] : []),
       ...("rate" in executor ? ["pacing"] : ["connections", "lateLimit", "arrivals"]),
     ];
     const kept = Object.entries(document.scenarios[name]!).filter(([key]) => !dropped.includes(key));
@@ -280,8 +302,7 @@ export function overrideWarmUp(document: Record<string, unknown>, { "warm-up": w
 }
 
 function overrideRenewal(document: Document, everyMs: number): void {
-  if (!["flow", "k6"].includes(toolOfDocument(document).kind))
-    throw usageError("--renew-every is only for plans and k6 scripts", "Leave it out.");
+  needOwnClient(document, "--renew-every");
   document["renewEvery"] = formatDuration(everyMs);
 }
 

@@ -89,7 +89,10 @@ export class Threads {
   }
 
   assign(assignment: Assignment): void {
-    this.#engine.assign(assignment, { inputs: { ...NO_INPUTS, setupData: assignment.setupData ?? null }, isResumed: false });
+    this.#engine.assign(assignment, {
+      inputs: { ...NO_INPUTS, setupData: assignment.setupData ?? null },
+      isResumed: false,
+    });
   }
 
   #poolOf({ workers, settings, onMessage }: ThreadPoolOptions): LoadThreads {

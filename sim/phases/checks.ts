@@ -85,7 +85,10 @@ function ofRenewals({ plan, login }: Trial, { attempts, assigned, struck, summar
   const isCalm = (fromMs: number, toMs: number): boolean =>
     struck.every(
       ({ kind, atMs, untilMs }) =>
-        kind === "join" || kind === "scale" || atMs > toMs || Math.max(untilMs + REJOIN_MS, atMs + DISTURBED_MS) < fromMs,
+        kind === "join" ||
+        kind === "scale" ||
+        atMs > toMs ||
+        Math.max(untilMs + REJOIN_MS, atMs + DISTURBED_MS) < fromMs,
     );
   const newestBy = (atMs: number): number =>
     passed.findLast(({ beganMs }) => beganMs + login.takesMs + SPREADS_MS < atMs)?.beganMs ?? 0;

@@ -142,7 +142,10 @@ class TrialRunner {
     else if (kind === "scale") world.scale(agent, this.#run, pick < 0.5 ? 0.5 : 2, () => {});
     else {
       const sides = kind === "partition" ? [agents, others] : agents.map((id) => [id]);
-      const partition = world.partition({ parts: [], style: forMs % 2 < 1 ? "reject" : "silent", oneWay: false }, sides);
+      const partition = world.partition(
+        { parts: [], style: forMs % 2 < 1 ? "reject" : "silent", oneWay: false },
+        sides,
+      );
       this.#after(forMs, () => world.heal(partition));
     }
   }

@@ -29,7 +29,9 @@ export function tokenViolationsOf(trial: Trial, outcome: Outcome): string[] {
     faults.push(`no period covers an expired token at ${Math.round(uncovered.atMs - startAtMs)} ms`);
   const avoidable = expired.find(({ atMs }) => couldHaveLoggedIn(trial, outcome, atMs - EPOCH_MS, isServerFlawless));
   if (avoidable !== undefined)
-    faults.push(`a token of ${Math.round(avoidable.ageMs)} ms was sent at ${Math.round(avoidable.atMs - startAtMs)} ms`);
+    faults.push(
+      `a token of ${Math.round(avoidable.ageMs)} ms was sent at ${Math.round(avoidable.atMs - startAtMs)} ms`,
+    );
   if (periods.length > 0 && isServerFlawless && outage === undefined && struck.length === 0)
     faults.push(`a period of renewal at ${periods[0]!.atSeconds} s has no cause, with a login of ${takesMs} ms`);
   return faults;

@@ -98,7 +98,13 @@ function loginServerOf(random: Random, everyMs: number): LoginServer {
     healthy,
     healthy,
     { ...healthy, takesMs: random.between(0.3, 0.8) * everyMs },
-    { ...healthy, inTurn: random.pick([[answer, "passed"], ["failed", answer, "passed"]] as const) },
+    {
+      ...healthy,
+      inTurn: random.pick([
+        [answer, "passed"],
+        ["failed", answer, "passed"],
+      ] as const),
+    },
     { ...healthy, unreachable: random.pick([[answer], [answer, "failed"]] as const) },
     { ...healthy, outage: { fromMs, untilMs: fromMs + random.between(0, 2 * everyMs), answer } },
   ]);

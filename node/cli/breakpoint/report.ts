@@ -1,6 +1,7 @@
 // Formats the result of a breakpoint search as text and as HTML. Both chart latency and errors against the rate.
 
 import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import type { Colour, Line } from "../../summary/chart.ts";
 import { MOVED_TITLE, movedCharts, movedLines } from "../../summary/comparing/moved.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
@@ -19,6 +20,12 @@ const failedText = ({ failedFraction }: Step): string => percent(failedFraction)
 const resultText = ({ passed, limitedBy }: Step): string =>
   passed ? "passed" : limitedBy === "target" ? "failed" : limitedBy!;
 const byRate = (steps: readonly Step[]): Step[] => steps.toSorted((a, b) => a.rate - b.rate);
+
+/** Reports the run of the scenarios that the load starts after. */
+export function earlierLine({ scenarios, iterations, requests, durationSeconds }: Summary): string {
+  const figures = `${counted(iterations.completed, "iteration")} in ${duration(1000 * durationSeconds)}`;
+  return printable(`${Object.keys(scenarios).join(", ")}: ${figures}, ${counted(requests.failed, "request")} failed`);
+}
 
 export function stepLine(step: Step, number: number): string {
   const figures = `${loadText(step.rate, step)}, p95 ${duration(step.p95)}, ${failedText(step)} failed`;

@@ -1,9 +1,10 @@
 // Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant rate, without the
-// thresholds that depend on the rate.
+// thresholds that depend on the rate. The scenarios that others start after get a plan of their own, which runs once.
 
 import { type Document, overrideStart, overrideWarmUp, replaceExecutors } from "../../loader/overrides.ts";
+import { lastScenariosOf } from "../../plan/schedule/sequence.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
-import type { Plan, Threshold } from "../../plan/types.ts";
+import type { Plan, Scenario, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
 /** Returns true for a lower bound on a count or throughput, which would fail whenever the search tries a low rate. */
@@ -17,14 +18,20 @@ function dependsOnRate(
 export class StepPlan {
   /** The thresholds that were dropped from the plan, each formatted as `metric expression`. */
   readonly leftOut: readonly string[];
+  /** The names of the scenarios that run once before the search. */
+  readonly earlier: readonly string[];
   readonly #plan: Plan;
+  readonly #load: readonly Scenario[];
   readonly #warmUpMs: number;
   readonly #document: Document;
+  readonly #earlierThresholds: Record<string, unknown[]> = {};
 
   /** Each step begins with the warm-up, and lasts that much longer. */
   constructor(plan: Plan, document: string, isFraction: (metric: string) => boolean, warmUpMs = 0) {
     this.#warmUpMs = warmUpMs;
     this.#plan = plan;
+    this.#load = lastScenariosOf(plan);
+    this.earlier = plan.scenarios.filter((one) => !this.#load.includes(one)).map(({ name }) => name);
     const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
     const leftOut: string[] = [];
     // Index of the next entry of `plan.thresholds`, which lists the thresholds in the same order as the document.
@@ -32,6 +39,10 @@ export class StepPlan {
     const kept = Object.entries(thresholds as Record<string, unknown[]>).map(([selector, list]) => {
       const usable = list.filter(() => {
         const threshold = plan.thresholds[next++]!;
+        if (this.earlier.includes(threshold.tags["scenario"] ?? "")) {
+          this.#earlierThresholds[selector] = list;
+          return false;
+        }
         if (dependsOnRate(threshold, isFraction)) leftOut.push(`${selector} ${threshold.expression}`);
         return !dependsOnRate(threshold, isFraction);
       });
@@ -42,6 +53,14 @@ export class StepPlan {
     this.leftOut = leftOut;
   }
 
+  /** Returns the plan document of the earlier scenarios. It has only the thresholds that select one of them. */
+  before(): string {
+    const { warmUp: _warmUp, ...document } = structuredClone(this.#document);
+    for (const { name } of this.#load) delete document.scenarios[name];
+    overrideStart(document, { queue: this.#plan.start.queue === true });
+    return JSON.stringify({ ...document, thresholds: this.#earlierThresholds });
+  }
+
   /** Returns the plan document for one step. `rate` is the total iterations per second, or the number of users. */
   at(rate: number, measuredMs: number, delayMs = 0): string {
     const durationMs = this.#warmUpMs + measuredMs;
@@ -50,7 +69,12 @@ export class StepPlan {
     overrideStart(document, { queue: this.#plan.start.queue === true });
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};
     if (withUsers !== undefined) return JSON.stringify(withUsers(document, rate, durationMs));
-    replaceExecutors(document, this.#plan, (weights, i) => ({
+    for (const name of this.earlier) delete document.scenarios[name];
+    for (const written of Object.values(document.scenarios)) {
+      delete written["startAfter"];
+      delete written["startTime"];
+    }
+    replaceExecutors(document, this.#load, (weights, i) => ({
       executor: "constant-arrival-rate",
       rate: (rate * weights[i]!) / weights.reduce((a, b) => a + b, 0),
       duration: formatDuration(durationMs),
@@ -61,7 +85,7 @@ export class StepPlan {
 
   /** A step keeps a scenario's limit of VUs, because the test may have data or accounts for only so many. */
   #vusOf(index: number): Record<string, unknown> {
-    const written = this.#document.scenarios[this.#plan.scenarios[index]!.name]!;
+    const written = this.#document.scenarios[this.#load[index]!.name]!;
     return Object.fromEntries(Object.entries(written).filter(([key]) => key === "maxVUs" || key === "preAllocatedVUs"));
   }
 }

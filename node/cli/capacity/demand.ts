@@ -3,7 +3,7 @@
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs, lastStartMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
-import { hasFollowers, predecessorsIn } from "../../plan/schedule/sequence.ts";
+import { alongSequence, hasFollowers, predecessorsIn } from "../../plan/schedule/sequence.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
@@ -63,20 +63,15 @@ function possibleTimings(plan: Plan): Plan[] {
 
 /** Returns the plan as it runs if the fixed iterations that others wait for end as near to `atMs` as they can. */
 function withFixedEnds(plan: Plan, atMs: number): Plan {
-  const awaited = new Set(predecessorsIn(plan).map((index) => plan.scenarios[index]!.name));
-  const timed = new Map<string, Scenario>();
-  const timeOf = (name: string): Scenario =>
-    timed.getOrInsertComputed(name, () => {
-      const scenario = plan.scenarios.find((one) => one.name === name)!;
-      const { after, executor } = scenario;
-      const startTimeMs = after
-        ? Math.max(...after.names.map(timeOf).map(lastStartMs)) + after.delayMs
-        : scenario.startTimeMs;
-      if (!awaited.has(name) || !hasFixedIterations(executor)) return { ...scenario, startTimeMs };
-      const maxDurationMs = Math.min(executor.maxDurationMs, Math.max(1, atMs - startTimeMs));
-      return { ...scenario, startTimeMs, executor: { ...executor, maxDurationMs } };
-    });
-  return { ...plan, scenarios: plan.scenarios.map(({ name }) => timeOf(name)) };
+  const awaited = predecessorsIn(plan);
+  const scenarios = alongSequence<Scenario>(plan.scenarios, (scenario, predecessors, index) => {
+    const { after, executor } = scenario;
+    const startTimeMs = after ? Math.max(...predecessors.map(lastStartMs)) + after.delayMs : scenario.startTimeMs;
+    if (!awaited.includes(index) || !hasFixedIterations(executor)) return { ...scenario, startTimeMs };
+    const maxDurationMs = Math.min(executor.maxDurationMs, Math.max(1, atMs - startTimeMs));
+    return { ...scenario, startTimeMs, executor: { ...executor, maxDurationMs } };
+  });
+  return { ...plan, scenarios };
 }
 
 function peakOfTiming(plan: Plan, latencyMs: number, usualPool: Cost["pool"], given: Given): Demand {

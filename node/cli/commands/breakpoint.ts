@@ -5,22 +5,25 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fetchChecks } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import { standardStream } from "../../common/standard-stream.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
+import { awaitedLoadWarning } from "../../loader/overrides.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Ceiling } from "../../plan/schedule/ceilings.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
+import type { Plan } from "../../plan/types.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
 import { exitCode } from "../../summary/judging/findings.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
+import { breakpointPage, breakpointText, earlierLine, stepLine } from "../breakpoint/report.ts";
 import { type Range, nextLoad, rangeOf, withinCeilings } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
@@ -146,6 +149,12 @@ async function search(
   const stopping = new AbortController();
   const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));
   try {
+    if (stepPlan.earlier.length > 0) {
+      warnOfEarlier(plan, io);
+      const run = await start(stepPlan.before());
+      const code = reportEarlier(run && (await untilEnded(run, differences, stopping.signal)), text);
+      if (code !== EXIT.pass) return code;
+    }
     let repeats = 0;
     for (let rate: number | null = range.start; rate !== null; rate = nextLoad(steps, range)) {
       const neededMs = steps.at(-1)?.passed === false ? recoveryMs : Math.min(recoveryMs, MAX_PAUSE_AFTER_PASS_MS);
@@ -156,13 +165,7 @@ async function search(
       const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
       if (run === null) return EXIT.stoppedByPerson;
       const summary = await untilEnded(run, differences, stopping.signal, observing);
-      const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
-      if (
-        !(JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) ||
-        summary.refusals?.length ||
-        summary.differences ||
-        summary.failedIterations?.dataExhausted
-      ) {
+      if (!isJudged(summary)) {
         if (summary.state !== "stopped" || summary.differences) text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
       }
@@ -186,6 +189,31 @@ async function search(
     const [worst = []] = steps.map(unobservedTexts).sort((a, b) => b.length - a.length);
     for (const problem of worst) warn(`not observed: ${problem}`, io);
   }
+}
+
+/** Returns the exit code of the earlier scenarios. `summary` is null if the swarm was stopped before they began. */
+function reportEarlier(summary: Summary | null, text: NodeJS.WritableStream): number {
+  if (summary === null) return EXIT.stoppedByPerson;
+  const code = exitCode(summary);
+  text.write(code === EXIT.pass ? `${earlierLine(summary)}\n` : `\n${summaryText(summary)}`);
+  return code;
+}
+
+/** Returns false if a step's run has ended in a way that says nothing about the rate. */
+function isJudged(summary: Summary): boolean {
+  const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
+  const hasFault = summary.refusals?.length || summary.differences || summary.failedIterations?.dataExhausted;
+  return (JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) && !hasFault;
+}
+
+function warnOfEarlier(plan: Plan, io: Io): void {
+  const ofLoad = awaitedLoadWarning(plan);
+  if (ofLoad !== null) warn(ofLoad, io);
+  if ((phaseTimeoutMs(plan, "setup") ?? phaseTimeoutMs(plan, "teardown")) !== null)
+    warn(
+      "setup and teardown run with the earlier scenarios and again with each step, so they must keep seeded data",
+      io,
+    );
 }
 
 async function untilEnded(

@@ -20,18 +20,31 @@ const CUT_LEAD_MS = 100;
 /** For each scenario, its agreed start in milliseconds since the start of the run, or null. */
 export type Starts = readonly (number | null)[];
 
-/** Links followers to their predecessors, which `namesOf` lists. The names must exist and form no circle. */
-export function inSequence(written: readonly Scenario[], namesOf: (name: string) => readonly string[]): Scenario[] {
-  const linked = new Map<string, Scenario>();
-  const link = (name: string): Scenario =>
-    linked.getOrInsertComputed(name, () => {
-      const scenario = written.find((one) => one.name === name)!;
-      return namesOf(name).length === 0 ? scenario : following(scenario, namesOf(name).map(link));
+/**
+ * Computes a value for each scenario from the values of its predecessors, and returns them in the order of `scenarios`. The
+ * names must exist and form no circle.
+ */
+export function alongSequence<T>(
+  scenarios: readonly Scenario[],
+  valueOf: (scenario: Scenario, predecessors: readonly T[], index: number) => T,
+  namesOf = ({ after }: Scenario): readonly string[] => after?.names ?? [],
+): T[] {
+  const values = new Map<string, T>();
+  const visit = (name: string): T =>
+    values.getOrInsertComputed(name, () => {
+      const index = scenarios.findIndex((one) => one.name === name);
+      return valueOf(scenarios[index]!, namesOf(scenarios[index]!).map(visit), index);
     });
-  return written.map(({ name }) => link(name));
+  return scenarios.map(({ name }) => visit(name));
+}
+
+/** Links followers to their predecessors, which `namesOf` lists. */
+export function inSequence(written: readonly Scenario[], namesOf: (name: string) => readonly string[]): Scenario[] {
+  return alongSequence(written, following, ({ name }) => namesOf(name));
 }
 
 function following(scenario: Scenario, predecessors: readonly Scenario[]): Scenario {
+  if (predecessors.length === 0) return scenario;
   const delayMs = scenario.startTimeMs;
   const last = (timeOf: (one: Scenario) => number): number => Math.max(...predecessors.map(timeOf)) + delayMs;
   const after = {
@@ -70,6 +83,12 @@ export function predecessorsIn({ scenarios }: Plan): number[] {
   return scenarios.flatMap(({ name }, index) => (names.has(name) ? [index] : []));
 }
 
+/** Returns the scenarios that no other starts after. They are the load, which the others prepare. */
+export function lastScenariosOf(plan: Plan): Scenario[] {
+  const awaited = predecessorsIn(plan);
+  return plan.scenarios.filter((_, index) => !awaited.includes(index));
+}
+
 export function isWaiting({ after }: Scenario): boolean {
   return after !== undefined && after.isAgreed !== true;
 }
@@ -88,22 +107,17 @@ export function withStarts(plan: Plan, starts: Starts = []): Plan {
 }
 
 function timed(plan: Plan, starts: Starts): Plan {
-  const known = new Map<string, Scenario>();
-  const timeOf = (name: string): Scenario =>
-    known.getOrInsertComputed(name, () => {
-      const index = plan.scenarios.findIndex((one) => one.name === name);
-      const scenario = plan.scenarios[index]!;
-      const { after } = scenario;
-      if (after === undefined) return scenario;
-      const agreedMs = starts[index] ?? null;
-      if (agreedMs !== null) {
-        const agreed = { ...after, earliestMs: agreedMs, latestMs: agreedMs, isAgreed: true } as const;
-        return { ...scenario, startTimeMs: agreedMs, after: agreed };
-      }
-      const latestMs = Math.max(...after.names.map(timeOf).map(latestEndMs)) + after.delayMs + AGREEMENT_SLACK_MS;
-      return { ...scenario, startTimeMs: latestMs, after: { ...after, latestMs } };
-    });
-  const scenarios = plan.scenarios.map(({ name }) => timeOf(name));
+  const scenarios = alongSequence<Scenario>(plan.scenarios, (scenario, predecessors, index) => {
+    const { after } = scenario;
+    if (after === undefined) return scenario;
+    const agreedMs = starts[index] ?? null;
+    if (agreedMs !== null) {
+      const agreed = { ...after, earliestMs: agreedMs, latestMs: agreedMs, isAgreed: true } as const;
+      return { ...scenario, startTimeMs: agreedMs, after: agreed };
+    }
+    const latestMs = Math.max(...predecessors.map(latestEndMs)) + after.delayMs + AGREEMENT_SLACK_MS;
+    return { ...scenario, startTimeMs: latestMs, after: { ...after, latestMs } };
+  });
   return { ...plan, scenarios: scenarios.map((one) => cutByFollowers(one, scenarios)) };
 }
 
@@ -117,15 +131,10 @@ function cutByFollowers(scenario: Scenario, all: readonly Scenario[]): Scenario 
 /** Returns how long a run is now expected to last, if the followers that wait start when their predecessors should end. */
 export function expectedDurationMs(plan: Plan, elapsedMs: number): number {
   if (!plan.scenarios.some(isWaiting)) return durationMs(plan);
-  const endsMs = new Map<string, number>();
-  const endOf = (name: string): number =>
-    endsMs.getOrInsertComputed(name, () => {
-      const scenario = plan.scenarios.find((one) => one.name === name)!;
-      const { after, startTimeMs, executor, cutAtMs = Number.POSITIVE_INFINITY } = scenario;
-      const startMs = isWaiting(scenario)
-        ? Math.max(elapsedMs, ...after!.names.map(endOf)) + after!.delayMs
-        : startTimeMs;
-      return Math.min(startMs + executorDurationMs(executor), cutAtMs);
-    });
-  return Math.max(...plan.scenarios.map(({ name }) => endOf(name)));
+  const endsMs = alongSequence<number>(plan.scenarios, (scenario, earlierEndsMs) => {
+    const { after, startTimeMs, executor, cutAtMs = Number.POSITIVE_INFINITY } = scenario;
+    const startMs = isWaiting(scenario) ? Math.max(elapsedMs, ...earlierEndsMs) + after!.delayMs : startTimeMs;
+    return Math.min(startMs + executorDurationMs(executor), cutAtMs);
+  });
+  return Math.max(...endsMs);
 }

@@ -188,7 +188,7 @@ const PROXY =
   "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow. Check the logs of both.";
 
 const BY_STATUS: Readonly<Record<number, string>> = {
-  401: "The target wants credentials. Check the authorization header or cookie, and that the token has not expired.",
+  401: "The target wants credentials. Check the authorization header or cookie. If the token of the setup expires, renew it with --renew-every. A VU gets the new one in its next iteration, unless it keeps a copy.",
   403: "The target denies access. Check the user's rights, and whether a firewall blocks the agents.",
   404: "The target does not know this path. Check the URL and the values filled into it with `loadswarm debug`.",
   415: "The target rejects the type of the body. Set the content-type header, or send the body with `json` or `form`.",

@@ -5,10 +5,13 @@ import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-fla
 import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { ownVersion } from "../../../common/version.ts";
+import { RENEW_EVERY } from "../../../loader/options/source-options.ts";
 import { didYouMean } from "../../../plan/syntax/suggest.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { ARTILLERY_EXIT, withExitCode } from "./exit-codes.ts";
 import { QUICK_FLAGS, REPORT_FLAGS, RUN_FLAGS } from "./flags.ts";
+
+const OUR_FLAGS = [...SWARM_FLAGS, RENEW_EVERY];
 
 const SUBCOMMANDS: Readonly<Record<string, { summary: string; argument: string; flags: readonly PeerFlag[] }>> = {
   run: { summary: "run a test on this machine, or with --to on a swarm", argument: "FILE…", flags: RUN_FLAGS },
@@ -45,7 +48,8 @@ async function parse(name: string, argv: readonly string[], io: Io) {
     throw usageError(message, "See: loadswarm artillery --help");
   }
   const { flags, argument } = SUBCOMMANDS[name]!;
-  const ours = name === "report" ? null : await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io);
+  const ours =
+    name === "report" ? null : await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io, OUR_FLAGS);
   const parsed = parseFlags(`artillery ${name}`, flags, ours?.rest ?? argv, io);
   const { length } = parsed.positionals;
   if (!parsed.given.has("help") && (length === 0 || (length > 1 && name !== "run"))) {
@@ -64,7 +68,7 @@ function helpOf(name: string): string {
   const sections = [
     `Usage: loadswarm artillery ${name} [flags] ${argument}\n\n${summary[0]!.toUpperCase()}${summary.slice(1)}.\n`,
     flagSection("Artillery's flags", flags),
-    ...(name === "report" ? [] : [flagSection("Flags of loadswarm", SWARM_FLAGS)]),
+    ...(name === "report" ? [] : [flagSection("Flags of loadswarm", OUR_FLAGS)]),
   ];
   return sections.join("\n");
 }

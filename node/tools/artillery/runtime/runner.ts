@@ -6,6 +6,7 @@ import { Dealer } from "../../../engine/data/dealer.ts";
 import { type Phase, type PhaseResult, agentVariables } from "../../../engine/resources.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { whyNotRenewed } from "../../../engine/session/renewed-value.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
@@ -89,18 +90,20 @@ export class ArtilleryRunner implements Runner {
   }
 }
 
-/** Runs `before` as setup and `after` as teardown. It never rejects, and the caller enforces the timeout. */
+/** Runs `before` as setup or renewal, and `after` as teardown. The caller enforces the timeout. */
 export async function runArtilleryPhase(
   phase: Phase,
   plan: Plan,
   context: SessionContext,
   skipsThinking = false,
 ): Promise<Omit<PhaseResult, "series">> {
-  const scope = new Scope(testOf(plan, context), plan, context, phase, skipsThinking);
-  const scenario = scope.test.bundle[phase === "setup" ? "before" : "after"]!;
+  const scope = new Scope(testOf(plan, context), plan, context, phase === "renew" ? "setup" : phase, skipsThinking);
+  const scenario = scope.test.bundle[phase === "teardown" ? "after" : "before"]!;
   const session = new Session(scope.context, 0, false);
   const { promise, resolve } = Promise.withResolvers<unknown>();
-  const user = new User(scope, session, new Contexts(scope).of(scenario, 0), flowOf(scenario, scope, {}), resolve);
+  // A `before` that runs again begins without variables, as it did the first time.
+  const contexts = new Contexts(scope, phase === "teardown");
+  const user = new User(scope, session, contexts.of(scenario, 0), flowOf(scenario, scope, {}), resolve);
   user.begin(null, monotonicMs());
   await promise;
   session.abortCalls();
@@ -108,12 +111,21 @@ export async function runArtilleryPhase(
   if (user.error !== null) return { outcome: "failed", data: null, error: user.error };
   const { $env: _, $processEnvironment: __, ...vars } = user.context.vars;
   for (const { name, order } of scope.test.bundle.payloads) if (order === "all") delete vars[name!];
+  if (phase === "teardown") return { outcome: "passed", data: null, error: "" };
+  let data: string;
   try {
-    const inherited: Inherited = { vars, env: scope.test.env };
-    return { outcome: "passed", data: phase === "setup" ? JSON.stringify(inherited) : null, error: "" };
+    data = JSON.stringify({ vars, env: scope.test.env } satisfies Inherited);
   } catch (error) {
     return { outcome: "failed", data: null, error: `the variables of before must be plain data: ${String(error)}` };
   }
+  const lost =
+    phase === "renew" ? whyNotRenewed(inheritedIn(scope.resources.setupData).vars, inheritedIn(data).vars) : null;
+  if (lost !== null) return { outcome: "failed", data: null, error: lost };
+  return { outcome: "passed", data, error: "" };
+}
+
+function inheritedIn(setupData: string | null): Inherited {
+  return JSON.parse(setupData ?? "{}") as Inherited;
 }
 
 function flowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
@@ -150,9 +162,12 @@ class Contexts {
   readonly #functions: Loose;
   readonly #variables: readonly [string, unknown][];
   readonly #lists = new Map<Payload, unknown>();
-  #common: Loose | undefined;
+  readonly #inherits: boolean;
+  /** The variables that all users get, and the result of `before` from which they were made. */
+  #common: { readonly setupData: string | null; readonly vars: Loose } | null = null;
 
-  constructor(scope: Scope) {
+  constructor(scope: Scope, inherits = true) {
+    this.#inherits = inherits;
     const { config, plugins } = scope;
     const fakes = "fake-data" in plugins ? fakeFunctions(config["fake-data"] || plugins["fake-data"] || {}) : {};
     this.#scope = scope;
@@ -163,7 +178,7 @@ class Contexts {
   /** `k` is the virtual user's sequence number, counted across all agents. */
   of(scenario: Loose, k: number): User["context"] {
     const { config, test } = this.#scope;
-    const vars: Loose = { ...(this.#common ??= this.#commonVariables()) };
+    const vars: Loose = { ...this.#commonVariables() };
     for (const payload of test.bundle.payloads) this.#read(payload, k, vars);
     for (const [name, value] of this.#variables) vars[name] = Array.isArray(value) ? sampleOf(value) : value;
     const uid = (vars["$uuid"] = randomUUID());
@@ -188,9 +203,13 @@ class Contexts {
   /** This is not done in the constructor, because the variables of `before` do not exist yet when the test is loaded. */
   #commonVariables(): Loose {
     const { test, resources } = this.#scope;
-    const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;
-    Object.assign(test.env, env, agentVariables(resources));
-    return { ...test.bundle.variables, $env: test.env, $processEnvironment: test.env, ...vars };
+    const setupData = this.#inherits ? resources.setupData : null;
+    if (this.#common?.setupData === setupData) return this.#common.vars;
+    const inherited = inheritedIn(setupData);
+    Object.assign(test.env, inherited.env, agentVariables(resources));
+    const vars = { ...test.bundle.variables, $env: test.env, $processEnvironment: test.env, ...inherited.vars };
+    this.#common = { setupData, vars };
+    return vars;
   }
 
   #read(payload: Payload, k: number, vars: Loose): void {

@@ -2,6 +2,7 @@
 
 import { NO_INPUTS, type Phase, type PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
+import { whyNotRenewed } from "../../../engine/session/renewed-value.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { phaseScenario } from "../../../plan/steps.ts";
 import { maskText } from "../../../plan/syntax/secrets.ts";
@@ -40,8 +41,11 @@ export async function runFlowPhase(
   const values = new Map(
     [...flow.named].flatMap(([name, slot]) => (state.slots[slot] === null ? [] : [[name, state.slots[slot]]])),
   );
-  const lost = phase === "renew" ? [...readSetupData(plan, inputs).keys()].filter((name) => !values.has(name)) : [];
-  if (lost.length > 0) return { outcome: "failed", data: null, error: `no value was captured for ${lost.join(", ")}` };
+  const lost =
+    phase === "renew"
+      ? whyNotRenewed(Object.fromEntries(readSetupData(plan, inputs)), Object.fromEntries(values))
+      : null;
+  if (lost !== null) return { outcome: "failed", data: null, error: lost };
   return { outcome: "passed", data: phase === "teardown" ? null : writeSetupData(values, plan, inputs), error: "" };
 }
 

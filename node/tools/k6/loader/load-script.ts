@@ -26,6 +26,7 @@ import { initialise } from "./initialise.ts";
 import { OpenedFiles } from "./opened-files.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
+import { type LoadFlags, takeLoadFlags } from "./options/load-flags.ts";
 import { takeOwnOptions } from "./options/own-options.ts";
 import { OptionError } from "./options/values.ts";
 import { withSharedArrays } from "./shared-arrays.ts";
@@ -33,6 +34,8 @@ import { withSharedArrays } from "./shared-arrays.ts";
 export interface LoadedScript extends LoadedPlan {
   readonly hasHandleSummary: boolean;
   readonly distribution: Distribution | null;
+  /** The flags that have yet to be applied to the plan's load. */
+  readonly loadFlags: LoadFlags;
   /** The custom metrics whose values are milliseconds. */
   readonly timeMetrics: readonly string[];
 }
@@ -85,7 +88,8 @@ export async function loadScript(
     const distribution = distributionIn(sources.exported);
     const { rest, own } = takeOwnOptions(sources.exported);
     const others = Object.entries(rest).filter(([option]) => option !== distribution?.option);
-    const options = combineOptions({ ...sources, exported: Object.fromEntries(others) }, warnOf);
+    const { flags: k6Flags, loadFlags } = takeLoadFlags(sources.flags, own);
+    const options = combineOptions({ ...sources, flags: k6Flags, exported: Object.fromEntries(others) }, warnOf);
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays(
@@ -107,6 +111,7 @@ export async function loadScript(
       ...loaded,
       files: archive === undefined ? [...files, ...opened.paths] : [],
       distribution,
+      loadFlags,
       hasHandleSummary: functions.includes("handleSummary"),
       timeMetrics,
     };

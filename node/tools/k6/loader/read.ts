@@ -2,7 +2,8 @@
 
 import { usageError } from "../../../common/errors.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
-import { type Document, overrideLoad } from "../../../loader/overrides.ts";
+import { applyLoadFlags } from "../../../loader/overridden.ts";
+import type { Document } from "../../../loader/overrides.ts";
 import type { Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { FOREVER_MS, isForever } from "../../../plan/syntax/forever.ts";
@@ -11,7 +12,7 @@ import { zonesOf } from "./distribution.ts";
 import { loadScript } from "./load-script.ts";
 import { scriptIn } from "./script-input.ts";
 
-/** Here `--vus` and `--duration` work as in k6. But with `--rate` or `--spawn-rate`, they work as for a plan. */
+/** Here `--vus` and `--duration` work as in k6. But with `--rate` or `--spawn-rate`, or with `startAfter`, they work as for a plan. */
 export const read: Reader = async (input, context) => {
   const { origin } = context;
   const options: SourceValues & ScriptFlags = context.options;
@@ -32,9 +33,8 @@ export const read: Reader = async (input, context) => {
     mustRepeat: origin === "agent",
   });
   const document: Document = JSON.parse(loaded.document);
-  const warning =
-    isOurs || isEndless ? overrideLoad(document, loaded.plan, file, isOurs ? options : { duration: FOREVER_MS }) : null;
-  if (warning !== null) context.warn(warning);
+  const remaining = { ...loaded.loadFlags, ...(isEndless && { duration: FOREVER_MS }) };
+  applyLoadFlags(document, loaded.plan, file, isOurs ? { ...options, iterations: null } : remaining, context);
   const { distribution } = loaded;
   const zones =
     distribution === null || typeof options.zones === "string" ? null : await zonesOf(distribution, file, context);

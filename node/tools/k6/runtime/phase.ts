@@ -4,6 +4,7 @@ import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
 import { withMarkedSecrets } from "../../../engine/recording/concealed.ts";
 import type { Phase, PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
+import { whyNotRenewed } from "../../../engine/session/renewed-value.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { PHASE_TIME } from "../../../metrics/series/series.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../plan/phase-limits.ts";
@@ -39,10 +40,10 @@ export async function runScriptPhase(
     });
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
-    const json = phase === "teardown" ? null : fitted(jsonOf(outcome.result, name, script));
-    if (phase === "renew" && (json ?? "null") === "null" && (context.resources!.setupData ?? "null") !== "null")
-      throw new Error(`${name}() returned nothing. It must return the data that the VUs get from now on.`);
-    return { outcome: "passed", data: json, error: "" };
+    const json = phase === "teardown" ? null : jsonOf(outcome.result, name, script);
+    const lost = phase === "renew" ? whyNotRenewed(script.setupData(), JSON.parse(json ?? "null")) : null;
+    if (lost !== null) return { outcome: "failed", data: null, error: lost };
+    return { outcome: "passed", data: fitted(json), error: "" };
   } catch (error) {
     return { outcome: "failed", data: null, error: error instanceof Error ? error.message : String(error) };
   }
