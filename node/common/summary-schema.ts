@@ -256,7 +256,7 @@ export const OUTCOME = v.object({
 
 /** One entry of the timeline: a time in which something went wrong, and on which side. */
 export const PERIOD = v.object({
-  kind: v.picklist(["no_answer", "errors", "slow", "agent_lost", "no_quorum", "overloaded", "vu_limit"]),
+  kind: v.picklist(["no_answer", "errors", "slow", "agent_lost", "no_quorum", "overloaded", "vu_limit", "renewal"]),
   side: v.picklist(["target", "generator", "test", "other_run"]),
   atSeconds: amount,
   seconds: amount,
@@ -264,7 +264,7 @@ export const PERIOD = v.object({
   names: optional(v.array(v.string())),
   /** The requests that failed or were slow. For the side `generator`, the agents that were affected. */
   count: optional(amount),
-  /** For `errors`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
+  /** For `errors` and `renewal`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
   detail: optional(v.string()),
   /** For `errors`, the less frequent causes of the same time. */
   otherDetails: optional(v.array(v.string())),
@@ -488,8 +488,16 @@ export const SUMMARY = v.object({
   /** `setup` and `teardown` are present from the time when that phase is due. */
   setup: optional(PHASE_SUMMARY),
   teardown: optional(PHASE_SUMMARY),
-  /** With `renewEvery`, the renewals that have ended. `error` is that of the last one that failed. */
-  renewals: optional(v.object({ everySeconds: amount, passed: amount, failed: amount, error: optional(v.string()) })),
+  /** With `renewEvery`, the renewals that have ended. `error` and `agent` are those of the last one that failed. */
+  renewals: optional(
+    v.object({
+      everySeconds: amount,
+      passed: amount,
+      failed: amount,
+      error: optional(v.string()),
+      agent: optional(v.string()),
+    }),
+  ),
   /**
    * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, or no agent was
    * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing.
@@ -569,6 +577,9 @@ export const SUMMARY = v.object({
       /** With `startAfter`, the scenarios that this one waits for. `startSeconds` replaces it once its start is agreed. */
       waitsFor: optional(v.array(v.string())),
       startSeconds: optional(amount),
+      /** For how long the scenario has run, and the iterations that it started in each of those seconds. Absent before 0.10. */
+      seconds: optional(amount),
+      rate: optional(amount),
       /** The limit of a script's arrival rate. */
       maxVUs: optional(amount),
       /**

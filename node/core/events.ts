@@ -63,6 +63,8 @@ export interface PhaseResult {
   readonly data: string | null;
   readonly error: string;
   readonly timedOut?: true;
+  /** See `PhaseRecord`. */
+  readonly failures?: readonly number[];
   readonly series: readonly Series[];
 }
 

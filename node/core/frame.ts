@@ -203,9 +203,22 @@ export interface Scope {
  * A query requests the results of a run. Without a scope, it requests only the reports that the receiver holds (see
  * replication.ts).
  */
+/** The steps in which members agree on the start of a scenario with `startAfter` (phases/sequence.ts). */
+export type StartQuestion =
+  | { readonly kind: "ended"; readonly scenario: number }
+  | { readonly kind: "vote" | "voted"; readonly scenario: number; readonly startTimeMs: number };
+
+/**
+ * What a poll asks about a run. "threads" makes members start their load threads, and asks whether they are still starting.
+ * "turn" asks whether a queued run may begin.
+ */
+export type Question = StartQuestion | { readonly kind: "threads" } | { readonly kind: "turn" };
+
 export interface Query {
   readonly id: number;
   readonly run: RunId;
+  /** A query with a question is a poll. Its responses have no results, and `ready` lists the members that say yes. */
+  readonly question?: Question;
   /** The reports of departed members that the sender already has. It wants only newer ones. */
   readonly have: readonly { readonly member: MemberId; readonly sequence: number }[];
   readonly scope?: Scope;

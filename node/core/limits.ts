@@ -635,12 +635,25 @@ export const MAX_REASON_LENGTH = 2000;
 export const PHASE_SLACK_MS = 15_000;
 /** A setup or teardown fails after this many members have died while running it, because it may be what kills them. */
 export const MAX_PHASE_ATTEMPTS = 5;
-/** A renewal may always take this long. With less, a slow identity provider could fail every attempt at a short interval. */
-export const MIN_RENEWAL_TIMEOUT_MS = 5000;
-/** A renewal without a result is repeated this long after its timeout. That time covers the start of its thread. */
-export const RENEWAL_SLACK_MS = 10_000;
-/** The first pause after a renewal has failed. A shorter one would press an identity provider that is in trouble. */
-export const RENEWAL_RETRY_MS = 1000;
+/** A setup with more kinds of failure than this does not list them, so they cannot fail its renewals. */
+export const MAX_SETUP_FAILURES = 1000;
+/** The timing of renewals. A token should live for two intervals, so several attempts must fit into one. */
+export const RENEWAL = {
+  /** An attempt may always take this long. With less, a slow identity provider could fail every one at a short interval. */
+  minTimeoutMs: 5000,
+  /** The first attempt gets this part of the interval, and each further one as much more. */
+  timeoutFraction: 1 / 4,
+  /** An attempt without a result is repeated this long after its timeout. That time covers the start of its thread. */
+  slackMs: 10_000,
+  /** The pause grows by this much with each failure. A shorter one would press an identity provider that is in trouble. */
+  pauseMs: 500,
+  maxPauseMs: 10_000,
+  maxPauseFraction: 1 / 8,
+  /** A renewal is not called overdue within this time, which covers its thread and a quick login. */
+  usualMs: 2000,
+  /** Iterations in flight keep an overdue value for about this long after it has been replaced. */
+  lingersMs: 1500,
+} as const;
 /** A run is aborted if most members still lack its files after this long. */
 export const PREPARE_TIMEOUT_MS = 600_000;
 /**
@@ -664,19 +677,21 @@ export const MIN_PREPARED_LEAD_MS = 50;
  * would pause until the members' receipts are in. With a higher one, more of the thread's arrivals would expire.
  */
 export const SPREAD_LEAD_MS = 1500;
-/** The timing of phases/sequence.ts. A poll's pause and the lead must stay within 3 s together. */
+/** The pause between the queries of a poll grows within these bounds. With `SEQUENCE.leadMs` it must stay within 3 s. */
+export const POLL = { minPauseMs: 100, maxPauseMs: 800 } as const;
+/** The timing of phases/sequence.ts. */
 export const SEQUENCE = {
-  /** A proposed start is this far ahead, for the second poll and the spreading of its result. With less, it is often postponed. */
+  /** A proposed start is this far ahead, for the votes and the spreading of their result. With less, it is often replaced. */
   leadMs: SPREAD_LEAD_MS,
   /** An agent that is alone only has to tell its threads. */
   aloneLeadMs: 150,
-  /** With less of the lead left after the second poll, the result might reach agents late, so the start is postponed. */
+  /** Nobody votes with less of the lead left, because the result might reach agents late. */
   minLeadFraction: 1 / 3,
-  /** A start that is postponed gets at most this many times the lead. */
+  /** A start that replaces others gets at most this many times the lead. */
   maxLeads: 8,
-  /** The pause between queries grows within these bounds while a predecessor still runs on other agents. */
-  minPollMs: 100,
-  maxPollMs: 800,
+  /** This many members ask for votes if the author does not, each this much later than the one before. */
+  backups: 4,
+  backupDelayMs: 150,
 } as const;
 /** When a member is found not ready, the others take over its load this much later, so that all know of it by then. */
 export const ABSENCE_LEAD_MS = 1000;

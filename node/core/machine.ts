@@ -15,11 +15,11 @@ import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { Queue } from "./control/queue.ts";
 import { QuorumGate } from "./control/quorum-gate.ts";
-import { THREADS_QUERY, ThreadStart } from "./control/thread-start.ts";
+import { ThreadStart } from "./control/thread-start.ts";
 import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
-import type { Frame } from "./frame.ts";
+import type { Frame, Question } from "./frame.ts";
 import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
@@ -95,12 +95,9 @@ export class SwarmMachine {
     this.#membership = new Membership(own, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
-    const isReady = (run: RunId): boolean =>
-      run === THREADS_QUERY
-        ? this.#threadStart.areThreadsStarting()
-        : this.#queue.answer(run, this.#nowMs) || this.#phases.answer(run, this.#nowMs);
+    const answer = (run: RunId, question?: Question): boolean => this.#answer(run, question);
     const roundTripMs = (): number => this.#roundTripMs;
-    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, isReady, toolFieldsOf);
+    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, answer, toolFieldsOf);
     this.runs = new Runs((run) => {
       this.#results.forget(run);
       this.#runStates.forget(run);
@@ -338,6 +335,18 @@ export class SwarmMachine {
     const { agreement } = this.#membership;
     if (agreement.slowdown.isActive && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
     this.#weightController.report(ofEngine, run.spec.plan, this.#nowMs);
+  }
+
+  #answer(run: RunId, question: Question | undefined): boolean {
+    if (question === undefined) return this.#phases.isReady(run, this.#nowMs);
+    switch (question.kind) {
+      case "threads":
+        return this.#threadStart.areThreadsStarting();
+      case "turn":
+        return this.#queue.answer(run, this.#nowMs);
+      default:
+        return this.#phases.answer(run, question, this.#nowMs);
+    }
   }
 
   #linkDown(peer: MemberId): void {

@@ -154,6 +154,8 @@ export interface PhaseRecord {
     readonly data: string | null;
     readonly error: string;
     readonly timedOut?: true;
+    /** Hashes of the requests and checks that failed in a setup that is renewed. A renewal may repeat those failures. */
+    readonly failures?: readonly number[];
   };
 }
 
@@ -162,10 +164,11 @@ export interface Renewal {
   readonly latest: PhaseRecord;
   /** What the latest attempt that passed has returned. It replaces the result of the setup. */
   readonly value?: { readonly attempt: number; readonly beganAtMs: number; readonly data: string | null };
-  /** These count the attempts that have ended, and `error` is that of the last one that failed. */
+  /** These count the attempts that have ended, and `error` and `failedOn` are those of the last one that failed. */
   readonly passed: number;
   readonly failed: number;
   readonly error: string;
+  readonly failedOn?: MemberId;
 }
 
 /** The start of a scenario with `startAfter`, which is a proposal until it is agreed (phases/sequence.ts). */

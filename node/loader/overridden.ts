@@ -21,7 +21,7 @@ export function applyLoadFlags(
   values: SourceValues,
   context: Context,
 ): void {
-  const { iterations = null } = values;
+  const iterations = typeof values.iterations === "number" ? values.iterations : null;
   if (iterations !== null) overrideIterations(document, plan, iterations, values);
   const warning = iterations === null ? overrideLoad(document, plan, file, values) : awaitedLoadWarning(plan);
   if (warning !== null) context.warn(warning);

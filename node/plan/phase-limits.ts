@@ -11,6 +11,9 @@ export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
 /** A shorter interval would keep an agent busy with starting threads, and the swarm with spreading their results. */
 export const MIN_RENEW_EVERY_MS = 1000;
 
+/** Load that starts or resumes with an overdue result of the setup waits at most this long for a renewal. */
+export const MAX_RENEWAL_WAIT_MS = 5000;
+
 /** The timeout for a plan's setup or teardown. Each request has its own timeout, so only loops and pauses reach this. */
 export const FLOW_PHASE_TIMEOUT_MS = 600_000;
 

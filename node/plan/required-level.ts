@@ -2,6 +2,7 @@
 
 import { PYTHON_PACKAGES_AT_START } from "./own-files.ts";
 import { hasFollowers } from "./schedule/sequence.ts";
+import { hasScriptFollowers, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
@@ -50,6 +51,12 @@ const FEATURES: readonly Feature[] = [
     name: "packages that loadswarm.shared does not list",
     level: 9,
     isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan),
+  },
+  { name: "startAfter in a script", level: OWN_VUS_LEVEL, isUsedBy: hasScriptFollowers },
+  {
+    name: "renewEvery in an Artillery file",
+    level: 9,
+    isUsedBy: (plan) => plan.renewEveryMs !== undefined && plan.script !== undefined && !plan.mayExportRenew,
   },
   {
     name: "a threshold on the tag call",

@@ -12,6 +12,8 @@ export interface Traits {
   readonly numbersIterations?: true;
   /** The results have k6's built-in metrics, and fixed iterations that never started count as dropped. */
   readonly countsAsK6?: true;
+  /** The test may export a function `renew`, which renews the result of its setup. */
+  readonly mayExportRenew?: true;
   /** Rates are per second of the whole run: with the setup, the teardown and the iterations that end after the load. */
   readonly hasRatesOfWholeRun?: true;
   /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
@@ -178,6 +180,8 @@ export interface After {
   readonly names: readonly string[];
   /** All scenarios that end before this one starts: `names`, those that they start after, and so on. */
   readonly earlier: readonly string[];
+  /** The scenario takes over no VU from another. schedule/vu-placement.ts sets this for a run. */
+  readonly hasOwnVus?: true;
   /** The scenario's `startTime`, which counts from the end of `names`. */
   readonly delayMs: number;
   readonly earliestMs: number;

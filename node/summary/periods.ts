@@ -37,6 +37,7 @@ const LABELS: Readonly<Record<Period["kind"], string>> = {
   no_quorum: "no quorum",
   overloaded: "overloaded",
   vu_limit: "no free VU",
+  renewal: "renewal overdue",
 };
 
 const time = (seconds: number): string => duration(1000 * Math.round(seconds));
@@ -126,6 +127,8 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
       return `the generator ${was} ${OVERLOAD_TEXTS.get(detail) ?? "overloaded"}`;
     case "vu_limit":
       return `the test ${was} out of free VUs`;
+    case "renewal":
+      return `the renewal of the setup's result ${was} overdue`;
   }
 }
 
@@ -157,6 +160,7 @@ function sizeOf(period: Period, summary: Summary): string[] {
     return [total ? `all ${requests}` : `${requests}, ${Math.ceil(100 * share)}% of all in that time`];
   if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
     return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
+  if (kind === "renewal") return count === 0 ? [] : [`${requests} got ${errorText(period.detail, summary)}`];
   if (names.length === 0) return [];
   if (kind === "no_answer" && total) return [`all requests of that time went to ${endpointsOf(period, summary)}`];
   return kind === "overloaded" ? [`on ${agentsOf(period)}`] : [];

@@ -101,6 +101,11 @@ export class SharedClock {
     return monotonic + this.#baseMs <= this.#numbers[this.#slot(Atomics.load(this.#generation, 0)) + UNTIL]!;
   }
 
+  /** Returns `lease().generation`, and makes no object. */
+  leaseGeneration(): number {
+    return Atomics.load(this.#generation, 0);
+  }
+
   /** Returns the lease, the period in which this agent may send load, with its times converted to swarm time. */
   lease(): Lease {
     const generation = Atomics.load(this.#generation, 0);

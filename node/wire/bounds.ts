@@ -12,6 +12,7 @@ import {
   HANDOVER,
   LOGS,
   MAX_ABSENCES,
+  MAX_SETUP_FAILURES,
   MEMBERS_KEPT,
   RECENT_PREDECESSORS,
 } from "../core/limits.ts";
@@ -101,6 +102,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Ballot.locksGaps": MAX_POSITIONS,
   "Commit.locksGaps": MAX_POSITIONS,
   "Member.addresses": MAX_ADDRESSES,
+  "PhaseFailures.hashes": MAX_SETUP_FAILURES,
   "Query.have": MEMBERS_KEPT,
   "Scope.askGaps": MAX_POSITIONS,
   "Scope.avoidGaps": MAX_POSITIONS,

@@ -47,7 +47,12 @@ export function phasesToWire({ abort, setup, renewal, teardown, absences }: Phas
 }
 
 function phaseToWire({ result, ...attempt }: PhaseRecord): Loose {
-  return { ...attempt, ...result, outcome: OUTCOMES.indexOf(result?.outcome ?? null) };
+  return {
+    ...attempt,
+    ...result,
+    failures: result?.failures && { hashes: result.failures },
+    outcome: OUTCOMES.indexOf(result?.outcome ?? null),
+  };
 }
 
 function renewalToWire({ latest, value, ...rest }: Renewal): Loose {
@@ -79,12 +84,14 @@ export function phasesFromWire(control: Loose, isAborted: boolean): Phases {
 
 function renewalFromWire(wire: Loose): Renewal {
   const attempt = count(wire, "valueAttempt");
+  const failedOn = text(wire, "failedOn");
   const value = { attempt, beganAtMs: timeMs(wire, "valueBeganAtMs"), data: dataOf(wire, MAX_SETUP_DATA_BYTES) };
   return {
     latest: phaseFromWire(required(wire, "latest"), 0, Number.MAX_SAFE_INTEGER),
     passed: count(wire, "passed"),
     failed: count(wire, "failed"),
     error: text(wire, "error", MAX_REASON_LENGTH),
+    ...(failedOn !== "" && { failedOn }),
     ...(attempt > 0 && { value }),
   };
 }
@@ -118,7 +125,9 @@ function phaseFromWire(wire: Loose, maxDataBytes: number, maxAttempt = MAX_PHASE
   const data = dataOf(wire, maxDataBytes);
   const endedAtMs = timeMs(wire, "endedAtMs");
   const result = { outcome, endedAtMs, data, error: text(wire, "error", MAX_REASON_LENGTH) };
-  return { ...attempt, result: wire["timedOut"] === true ? { ...result, timedOut: true } : result };
+  const failures = message(wire, "failures");
+  const timedOut = wire["timedOut"] === true && ({ timedOut: true } as const);
+  return { ...attempt, result: { ...result, ...timedOut, ...(failures && { failures: counts(failures, "hashes") }) } };
 }
 
 function absencesFromWire(wire: Loose | null): Absence[] {

@@ -4,6 +4,7 @@ import type { Query, QueryResponse, Part, Scope } from "../core/frame.ts";
 import { EMPTY_BITSET, isEmpty } from "../core/view/bitset.ts";
 import { bitsetFromWire, bitsetsToWire } from "./bitset.ts";
 import { count, identifier, type Loose, message, messages, timeMs } from "./check.ts";
+import { subjectFromWire, subjectToWire } from "./questions.ts";
 import { intervalFromWire, pointToWire, totalsFromWire, totalsToWire } from "./reports.ts";
 
 /** The maximum timeout that a query may specify. */
@@ -12,14 +13,14 @@ const MAX_TIMEOUT_MS = 60_000;
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
 export function queryToWire({ scope, isFolded, ...query }: Query): Loose {
-  return { ...query, folded: isFolded || undefined, scope: scope && scopeToWire(scope) };
+  return { ...query, run: subjectToWire(query), folded: isFolded || undefined, scope: scope && scopeToWire(scope) };
 }
 
 /** Decodes a query. A query without a scope requests no time series, so it gets no `fromPoint` or `sinceMs`. */
 export function queryFromWire(wire: Loose): Query {
   const query: Draft<Query> = {
     id: count(wire, "id"),
-    run: identifier(wire, "run"),
+    ...subjectFromWire(identifier(wire, "run")),
     have: messages(wire, "have").map((entry) => {
       return { member: identifier(entry, "member"), sequence: count(entry, "sequence") };
     }),

@@ -210,6 +210,7 @@ export class AgentMetrics {
       ),
       ...running.flatMap(({ assignment }) => targetRates(assignment, share, nowMs)),
       ...running.flatMap(({ assignment }) => plannedVus(assignment, nowMs)),
+      ...running.flatMap(({ assignment }) => setupAge(assignment, nowMs)),
       ...running.flatMap(({ assignment }) => this.#observedReadings(assignment, nowMs)),
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
@@ -341,6 +342,11 @@ function plannedVus(assignment: Measured["assignment"], nowMs: number): Reading[
     const value = nowMs < endAtMs ? vusNow(scenario, factors ?? [], nowMs - startAtMs) : 0;
     return [{ meter: RUN_METERS.plannedVus, labels: [run, labelValue(name)], value, startMs: startAtMs }];
   });
+}
+
+function setupAge({ run, startAtMs, setupDataAtMs }: Measured["assignment"], nowMs: number): Reading[] {
+  if (setupDataAtMs === undefined) return [];
+  return [{ meter: RUN_METERS.setupAge, labels: [run], value: (nowMs - setupDataAtMs) / 1000, startMs: startAtMs }];
 }
 
 /** Returns this agent's current target rate for each arrival-rate scenario. Closed-model scenarios have no rate. */

@@ -1,10 +1,12 @@
 // Executes the core state machine's requests to prepare a run, to run its setup and teardown, and to release it.
 
+import type { PhaseResult } from "../../core/events.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "../metrics/agent-metrics.ts";
 import type { RunEffect, Shell } from "../runtime/shell.ts";
 import type { Preparations } from "./preparations.ts";
+import { judgedBy, withFailures } from "./renewal-failures.ts";
 import type { SetupResults } from "./setup-results.ts";
 
 export interface RunWorkOptions {
@@ -73,7 +75,9 @@ export class RunWork {
       ...(phase === "renew" && { renewalTimeoutMs: timeoutMs }),
     };
     // The engine applies the phase's timeout, and turns every error into a result.
-    const result = await setupResults.runPhase(phase, run, plan, inputs, cancel.signal);
+    let result: PhaseResult = await setupResults.runPhase(phase, run, plan, inputs, cancel.signal);
+    if (phase === "setup" && plan.renewEveryMs !== undefined) result = withFailures(result);
+    if (phase === "renew") result = judgedBy(shell.machine.runs.get(run)?.control.setup?.result?.failures, result);
     metrics.phaseEnded(run, result.series, startMs);
     // If the phase was cancelled and started again, drop this late result, which belongs to the old attempt.
     if (this.#phases.get(key) !== cancel) return;

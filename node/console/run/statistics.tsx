@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Summary, Trend } from "../../core/summary-type.ts";
-import { duration, percent } from "../../summary/format.ts";
+import { duration, percent, trim } from "../../summary/format.ts";
 import { durationsOfRun, protocolOf, protocolsOf } from "../../summary/metrics.ts";
 import { currentOf } from "../../summary/rendering/timeline.ts";
 import { endpointsOf, rowName } from "../../summary/selection.ts";
@@ -127,6 +127,11 @@ function Scenarios({ summary }: { summary: Summary }): VNode {
         },
         { title: "Scheduled", value: ({ iterations }) => iterations.scheduled },
         { title: "Started", value: ({ iterations }) => iterations.started },
+        {
+          title: "Per second",
+          value: ({ rate = 0 }) => rate,
+          cell: ({ rate }) => (rate === undefined ? "" : trim(rate)),
+        },
         { title: "Completed", value: ({ iterations }) => iterations.completed },
         { title: "Dropped", value: ({ iterations }) => Object.values(iterations.dropped).reduce((a, b) => a + b, 0) },
         { title: "Lost", value: ({ iterations }) => iterations.lost },

@@ -48,6 +48,8 @@ export interface Found extends Span, Details {
   /** True for errors that came only after a long wait. */
   readonly hasWaited?: boolean;
   readonly isOngoing: boolean;
+  /** The part of a period of renewal in which load waited to resume. */
+  wait?: Span | null;
   /** The load that a period has cost is known only once all periods are. */
   missedIterations?: number;
   missedVuMs?: number;

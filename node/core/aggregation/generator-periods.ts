@@ -3,13 +3,13 @@
 
 import { type Counts, PER_SECOND, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
 import { LEASE_WINDOWS, WINDOW_MS } from "../limits.ts";
-import type { Found, Span, TimelineInput } from "./found-period.ts";
+import { type Chain, chainsOf, countIn, foundOf, slotsOf } from "./chains.ts";
+import type { Found, TimelineInput } from "./found-period.ts";
 import { allCounts, countsByKey, isOngoing, namesAround, overlap } from "./found-period.ts";
+import { waitIn } from "./renewal-periods.ts";
 import { compareText } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-/** Signs with no more than this many slots between them belong to one period. */
-const MAX_GAP_SLOTS = 2;
 /** An agent reports once a second, so on average it has lived this long after its last report. */
 const AFTER_REPORT_MS = 500;
 /** Agents whose last reports are this close were lost together. */
@@ -24,21 +24,25 @@ const OF_CPU = ["late"];
 const OF_RESOURCES = ["no_connection"];
 const OF_VUS = ["max_vus", "vus_elsewhere"];
 
-/** The slots from `first` to `last`, which both have a sign. */
-interface Chain extends Span {
-  readonly first: number;
-  readonly last: number;
-}
-
 /** `ofTarget` gains the iterations that were dropped because requests waited for the target. */
-export function generatorPeriodsOf(input: TimelineInput, ofTarget: readonly Found[]): Found[] {
+export function generatorPeriodsOf(
+  input: TimelineInput,
+  ofTarget: readonly Found[],
+  renewals: readonly Found[],
+): Found[] {
   const drops = countsByKey(input, PER_SECOND.dropped);
   const lost = lostAgentsOf(input);
   const absent = [...lost, ...withoutQuorum(input, lost)];
   const waits = ofTarget.filter(
     ({ kind, detail, hasWaited }) => kind !== "errors" || detail === "timeout" || detail === "status 504" || hasWaited,
   );
-  const overloaded = overloadedOf(input, dropsOf(drops, OF_CPU), absent);
+  for (const one of renewals)
+    one.wait = waitIn(
+      one,
+      absent.filter(({ kind }) => kind === "no_quorum"),
+    );
+  const held = [...absent, ...renewals.filter(({ wait }) => wait !== null)];
+  const overloaded = overloadedOf(input, dropsOf(drops, OF_CPU), held);
   const limited = (kind: Found["kind"], reasons: readonly string[], causes: readonly Found[]): Found[] => {
     const own = withoutEffectsOf(causes, dropsOf(drops, reasons), kind === "vu_limit");
     return chainsOf(own).map((chain) => ({
@@ -52,7 +56,7 @@ export function generatorPeriodsOf(input: TimelineInput, ofTarget: readonly Foun
     ...absent,
     ...overloaded,
     ...limited("overloaded", OF_RESOURCES, waits),
-    ...limited("vu_limit", OF_VUS, [...waits, ...overloaded.filter(isEvident), ...absent]),
+    ...limited("vu_limit", OF_VUS, [...waits, ...overloaded.filter(isEvident), ...held]),
   ];
 }
 
@@ -121,8 +125,8 @@ function overloadedOf(input: TimelineInput, late: Counts, absent: readonly Found
  */
 function withoutEffectsOf(causes: readonly Found[], drops: Counts, lackVus = false): Counts {
   const rest = new Map(drops);
-  const reachOf = ({ kind, untilMs, slowMs = 0 }: Found): number =>
-    untilMs + slowMs + RECOVERY_MS + (kind === "agent_lost" ? TAKEOVER_MS : 0);
+  const reachOf = ({ kind, untilMs, wait, slowMs = 0 }: Found): number =>
+    (wait?.untilMs ?? untilMs) + slowMs + RECOVERY_MS + (kind === "agent_lost" ? TAKEOVER_MS : 0);
   for (const { first, last } of chainsOf(drops)) {
     const covers = (one: Found, slot: number): boolean =>
       slotAt(one.fromMs) - 1 <= slot && startMsOf(slot) < reachOf(one);
@@ -138,11 +142,6 @@ function withoutEffectsOf(causes: readonly Found[], drops: Counts, lackVus = fal
   return rest;
 }
 
-function foundOf(kind: Found["kind"], { fromMs, untilMs }: Span, input: TimelineInput): Found {
-  const endMs = Math.max(fromMs, Math.min(untilMs, input.elapsedMs));
-  return { kind, fromMs, untilMs: endMs, isOngoing: isOngoing(endMs, input) };
-}
-
 /** The names are left out if more agents had such a time somewhere around this one than were in it at once. */
 function agentsIn(
   chain: Chain,
@@ -154,21 +153,6 @@ function agentsIn(
   const members = namesAround(chain, input, metric);
   return { count, names: members.length === count ? members.map(input.nameOf).sort(compareText) : [] };
 }
-
-function chainsOf(counts: Counts): Chain[] {
-  const chains: { first: number; last: number }[] = [];
-  for (const slot of counts.keys()) {
-    const chain = chains.at(-1);
-    if (chain !== undefined && slot - chain.last <= MAX_GAP_SLOTS + 1) chain.last = slot;
-    else chains.push({ first: slot, last: slot });
-  }
-  return chains.map(({ first, last }) => ({ first, last, fromMs: startMsOf(first), untilMs: startMsOf(last + 1) }));
-}
-
-const slotsOf = ({ first, last }: Chain): number[] => Array.from({ length: last - first + 1 }, (_, i) => first + i);
-
-const countIn = (counts: Counts | undefined, chain: Chain): number =>
-  sum(slotsOf(chain).map((slot) => counts?.get(slot) ?? 0));
 
 const dropsOf = (drops: ReadonlyMap<string, Counts>, reasons: readonly string[]): Counts =>
   added(reasons.map((reason) => drops.get(reason) ?? new Map()));

@@ -18,7 +18,7 @@ const MARGIN_MS = 1000;
 export function addLostLoad(periods: readonly Found[], input: TimelineInput): void {
   const { iterations, plan } = input;
   const absent = periods.filter(
-    ({ kind, detail }) => kind === "agent_lost" || kind === "no_quorum" || detail === "paused",
+    ({ kind, detail, wait }) => kind === "agent_lost" || kind === "no_quorum" || detail === "paused" || wait,
   );
   // Fixed iterations have no time at which they are due, so any period can have lost all that its agents had left.
   const isFixed = plan.scenarios.some(({ executor }) => hasFixedIterations(executor));
@@ -73,12 +73,14 @@ export function fractionOf({ kind, count, isTotal, fromMs }: Found, input: Timel
   return count / Math.max(count, input.membersAt(fromMs));
 }
 
-function reachOf({ fromMs, untilMs }: Found): Span {
+function reachOf(period: Found): Span {
+  const { fromMs, untilMs } = period.wait ?? period;
   return { fromMs: fromMs - MARGIN_MS, untilMs: untilMs + TAKEOVER_MS };
 }
 
 function withoutOwner(period: Found, input: TimelineInput): Span {
-  const { kind, fromMs } = period;
+  const { kind, fromMs, wait } = period;
+  if (wait) return wait;
   const isTakenOver = kind !== "agent_lost" && 2 * fractionOf(period, input) < 1;
   const lengthMs = isTakenOver ? Math.min(MAX_WITHOUT_OWNER_MS, lengthOf(period)) : lengthOf(period);
   return { fromMs: fromMs - MARGIN_MS, untilMs: fromMs + lengthMs + MARGIN_MS };

@@ -37,7 +37,7 @@ export function phasesOf(
     state: isTearingDown ? "running" : loadState,
     ...(phase && { phase }),
     ...(setup && { setup: attemptOf(setup, { outcome: isPreparing ? "running" : "cancelled" }, setupEndMs, nameOf) }),
-    ...renewalsOf(run),
+    ...renewalsOf(run, nameOf),
     ...(isLoadOver &&
       needsTeardown(run) && {
         teardown: attemptOf(teardown, isTearingDown ? { outcome: "running" } : UNFINISHED, teardownEndMs, nameOf),
@@ -47,10 +47,21 @@ export function phasesOf(
   };
 }
 
-function renewalsOf({ spec: { plan }, control: { renewal } }: RunRecord): Pick<Summary, "renewals"> {
+function renewalsOf(
+  { spec: { plan }, control: { renewal } }: RunRecord,
+  nameOf: (id: MemberId) => string,
+): Pick<Summary, "renewals"> {
   if (plan.renewEveryMs === undefined) return {};
-  const { passed = 0, failed = 0, error = "" } = renewal ?? {};
-  return { renewals: { everySeconds: plan.renewEveryMs / 1000, passed, failed, ...(error !== "" && { error }) } };
+  const { passed = 0, failed = 0, error = "", failedOn } = renewal ?? {};
+  return {
+    renewals: {
+      everySeconds: plan.renewEveryMs / 1000,
+      passed,
+      failed,
+      ...(error !== "" && { error }),
+      ...(failedOn && { agent: nameOf(failedOn) }),
+    },
+  };
 }
 
 /** Tells a client that watches a run when to stop waiting for its end. */

@@ -33,7 +33,7 @@ import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
-import { countedMsOf } from "./counted-time.ts";
+import { countedMsOf, scenarioMsOf } from "./counted-time.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -403,6 +403,7 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
         load: loadText(written.scenarios[i]!),
         loadId: loadIdOf(written.scenarios[i]!),
         ...startOf(scenario),
+        ...ownRateOf(scenario, totals, merged, clock),
         ...maxVusOf(scenario),
         ...(clock.isFinal && unusedNumbersOf(merged, scenario.name, totals.started)),
         progress: progressOf(scenario, totals, clock),
@@ -419,6 +420,17 @@ function startOf(scenario: Scenario): { waitsFor?: string[]; startSeconds?: numb
   const { after, startTimeMs } = scenario;
   if (after === undefined) return {};
   return isWaiting(scenario) ? { waitsFor: [...after.names] } : { startSeconds: round(startTimeMs / 1000) };
+}
+
+function ownRateOf(
+  scenario: Scenario,
+  totals: ScenarioTotals,
+  merged: Merged,
+  clock: Clock,
+): { seconds: number; rate: number } {
+  const isDone = clock.isFinal || progressOf(scenario, totals, clock) === 1;
+  const seconds = scenarioMsOf(merged.readings, scenario, isDone, clock.elapsedMs) / 1000;
+  return { seconds: round(seconds), rate: seconds === 0 ? 0 : round(totals.started / seconds) };
 }
 
 function maxVusOf({ executor }: Scenario): { maxVUs?: number } {

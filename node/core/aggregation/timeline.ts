@@ -8,6 +8,7 @@ import type { Outage, Period, Summary } from "../summary-type.ts";
 import { type Found, isMostlyIn, lengthOf, type TimelineInput } from "./found-period.ts";
 import { generatorPeriodsOf, isEvident } from "./generator-periods.ts";
 import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
+import { renewalPeriodsOf } from "./renewal-periods.ts";
 import { sum } from "./sums.ts";
 import { targetPeriodsOf } from "./target-periods.ts";
 
@@ -19,7 +20,12 @@ const MAX_NAMES = 10;
 /** If a run has missed no more than this part of its load, the moments in which it did are not worth telling. */
 const MIN_MISSED_FRACTION = 0.001;
 /** A period that has cost no load is told from these lengths on. That of `no_quorum` includes the rest of the lease. */
-const MIN_HARMLESS_MS: Partial<Record<Period["kind"], number>> = { overloaded: 3000, no_quorum: 6000, vu_limit: 3000 };
+const MIN_HARMLESS_MS: Partial<Record<Period["kind"], number>> = {
+  overloaded: 3000,
+  no_quorum: 6000,
+  vu_limit: 3000,
+  renewal: 4000,
+};
 
 const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
   no_answer: "target",
@@ -29,6 +35,7 @@ const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
   no_quorum: "generator",
   overloaded: "generator",
   vu_limit: "test",
+  renewal: "test",
 };
 
 /** `ownDelayMs` is the most that the generator may have added to a duration. */
@@ -36,8 +43,8 @@ export function timelineOf(
   input: TimelineInput,
   ownDelayMs: number,
 ): Pick<Summary, "timeline" | "timelineOmitted" | "outages"> {
-  const ofTarget = targetPeriodsOf(input);
-  const others = generatorPeriodsOf(input, ofTarget);
+  const { renewals, ofTarget } = renewalPeriodsOf(input, targetPeriodsOf(input));
+  const others = [...generatorPeriodsOf(input, ofTarget, renewals), ...renewals];
   addLostLoad([...ofTarget, ...others], input);
   const isOwnDelay = (one: Found): boolean =>
     one.kind === "slow" &&
@@ -67,6 +74,7 @@ function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] 
   return periods.filter(
     (one) =>
       (isEvident(one) && lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0)) ||
+      (one.kind === "renewal" && one.count !== undefined) ||
       (isLossTold && (one.missedIterations || one.missedVuMs)),
   );
 }

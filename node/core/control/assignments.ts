@@ -13,7 +13,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
-import { setupDataOf } from "../runs/renewal-record.ts";
+import { setupDataAtMs, setupDataOf } from "../runs/renewal-record.ts";
 import { amended, endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { agreedStartsOf } from "../runs/sequence-record.ts";
@@ -230,6 +230,8 @@ export class Assignments {
         ...(ranges === null ? {} : { ranges }),
         ...(waits && { waits }),
         ...(setupData === null ? {} : { setupData }),
+        ...(run.spec.plan.renewEveryMs !== undefined &&
+          run.control.setup && { setupDataAtMs: setupDataAtMs(run.control) }),
         ...(scaling === undefined ? {} : { factors: scaling.factors }),
         ignoresLease: run.spec.plan.onMinority === "hold",
       },

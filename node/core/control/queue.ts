@@ -6,7 +6,7 @@
 import { DRAIN_MS, PHASE_SLACK_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
-import { UnanimousPoll } from "../phases/unanimous-poll.ts";
+import { Poll } from "../phases/poll.ts";
 import type { RunId, RunRecord } from "../records.ts";
 import type { Results } from "../results/results.ts";
 import { awaitsTurn, byTurn } from "../runs/queue-record.ts";
@@ -14,9 +14,6 @@ import { amended, closedAtMs, isActive } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { tooOldIn } from "../view/levels.ts";
 import type { Assignments } from "./assignments.ts";
-
-/** The question whether a run may begin is its id after this text. */
-const QUESTION = "turn of ";
 
 export interface Deps {
   readonly out: Outbox;
@@ -28,18 +25,18 @@ export interface Deps {
 
 export class Queue {
   readonly #deps: Deps;
-  readonly #poll: UnanimousPoll;
+  readonly #poll: Poll;
   /** The runs whose files this agent keeps for them. */
   readonly #kept = new Set<RunId>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#poll = new UnanimousPoll(deps.membership, deps.results);
+    this.#poll = new Poll(deps.membership, deps.results);
   }
 
-  /** Returns whether a question of a poll asks for the turn of a run, and this agent knows of nothing in its way. */
-  answer(question: string, nowMs: number): boolean {
-    const run = question.startsWith(QUESTION) ? this.#deps.runs.get(question.slice(QUESTION.length)) : undefined;
+  /** Returns whether this agent knows of nothing in the way of a run's turn. */
+  answer(id: RunId, nowMs: number): boolean {
+    const run = this.#deps.runs.get(id);
     return run !== undefined && this.#isClear(run, nowMs);
   }
 
@@ -54,7 +51,7 @@ export class Queue {
       next?.control.lineage === runs.lineage && membership.agreement.ableMembers(next.spec)[0]?.id === membership.self;
     if (!decides || !this.#isClear(next, nowMs)) return this.#poll.cancel();
     const drainMs = this.#closingBefore(next, nowMs).length > 0 ? DRAIN_MS : 0;
-    if (this.#poll.ask(next, QUESTION + next.spec.id, nowMs, drainMs))
+    if (this.#poll.isUnanimous(next, { kind: "turn" }, nowMs, drainMs))
       assignments.change(amended(next, { turnAtMs: nowMs }, membership.self), nowMs);
   }
 

@@ -11,7 +11,6 @@ import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { EMPTY_BITSET, isWithin } from "../view/bitset.ts";
-import { THREADS_QUERY } from "./thread-start.ts";
 
 type Publish = Extract<In, { kind: "publish" }>;
 
@@ -25,7 +24,8 @@ export interface Decided {
 /** All times use the local clock, because swarm time jumps if the agent joins another swarm in the meantime. */
 interface Request {
   readonly input: Publish;
-  readonly queried: RunRecord;
+  readonly draft: RunRecord;
+  readonly startsThreads: boolean;
   readonly deadlineMs: number;
   queryAtMs: number;
   gather: Gather | null;
@@ -51,7 +51,8 @@ export class QuorumGate {
     const startsThreads = this.#startsCold && !needsPreparation(draft.spec);
     this.#requests.add({
       input,
-      queried: startsThreads ? { ...draft, spec: { ...draft.spec, id: THREADS_QUERY } } : draft,
+      draft,
+      startsThreads,
       deadlineMs: localMs + CONFIRM_TIMEOUT_MS,
       queryAtMs: localMs,
       gather: null,
@@ -98,7 +99,7 @@ export class QuorumGate {
         if (!this.#isConfirmed(request)) return null;
       }
     }
-    if (request.queried.spec.id !== THREADS_QUERY) return true;
+    if (!request.startsThreads) return true;
     request.confirmedAtMs = localMs;
     request.queryAtMs = localMs + THREAD_START_POLL_MS;
     return this.#decideWhenStarted(request, localMs, nowMs, localMs);
@@ -131,7 +132,10 @@ export class QuorumGate {
   #query(request: Request, againMs: number, nowMs: number, localMs: number): void {
     // Leave idle mode, in which heartbeats are too rare for the lease to show whether there is a quorum.
     this.#membership.agreement.markActive(nowMs);
-    request.gather = this.#results.gather(request.queried, false, nowMs);
+    const { draft, startsThreads } = request;
+    request.gather = startsThreads
+      ? this.#results.poll(draft.spec.id, { kind: "threads" }, nowMs)
+      : this.#results.gather(draft, false, nowMs);
     request.queryAtMs = localMs + againMs;
   }
 

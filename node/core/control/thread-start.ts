@@ -11,11 +11,8 @@ import type { RunId, RunRecord } from "../records.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import type { Runs } from "../runs/runs.ts";
 
-/**
- * A reserved run id. A query for it asks members to start their load threads, and the response's `ready` set lists the
- * members that are still starting them.
- */
-export const THREADS_QUERY: RunId = "threads";
+/** The threads are started before a run exists, so this stands for it in `preload`. */
+const NO_RUN: RunId = "threads";
 
 export interface Deps {
   readonly out: Outbox;
@@ -40,7 +37,7 @@ export class ThreadStart {
 
   /** Starts the load threads if necessary, and returns true until they have started. */
   areThreadsStarting(): boolean {
-    return !this.#load(THREADS_QUERY, null);
+    return !this.#load(NO_RUN, null);
   }
 
   preloaded(run: RunId): void {

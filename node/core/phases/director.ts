@@ -20,6 +20,7 @@ import {
 import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { mergeAbsences } from "../runs/phase-record.ts";
+import { awaitsFirstRenewal } from "../runs/renewal-record.ts";
 import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import { canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
@@ -43,6 +44,12 @@ type Awaited = "start" | "absences" | "drain";
 /** The phases that a run has once. */
 type OncePhase = Exclude<Phase, "renew">;
 
+/** Makes the hash order begin at a member, or with `skips` after it, and go round. */
+interface From {
+  readonly member: MemberId;
+  readonly skips: boolean;
+}
+
 export type Change = Partial<RunControl> | null;
 
 export class Director {
@@ -65,14 +72,18 @@ export class Director {
   }
 
   /** Returns the first member, ordered by a hash with the run's id, that can run the plan, is not lost and satisfies `fits`. */
-  first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true): MemberId | undefined {
+  first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true, from?: From): MemberId | undefined {
     const agreement = this.#agreement();
     const { view } = agreement;
     if (this.#order?.view !== view || this.#order.spec !== spec) {
       const able = view.members.filter((member) => canRun(member, spec)).map(({ id }) => id);
       this.#order = { view, spec, ids: firstInHashOrder(spec.id, able, able.length) };
     }
-    return this.#order.ids.find((id) => !agreement.isExcluded(id) && fits(id));
+    const { ids } = this.#order;
+    const start = from === undefined ? 0 : Math.max(0, ids.indexOf(from.member) + Number(from.skips));
+    return (start === 0 ? ids : [...ids.slice(start), ...ids.slice(0, start)]).find(
+      (id) => !agreement.isExcluded(id) && fits(id),
+    );
   }
 
   /** Returns a change that needs no poll: it fails an overdue setup or teardown, or aborts after a failed setup. */
@@ -174,6 +185,7 @@ export class Director {
     if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + (plan.stragglerMs ?? STRAGGLER_MS)) return null;
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
+    if (awaitsFirstRenewal(run, nowMs)) return null;
     const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
     if (startAtMs + maxDurationMs(plan) > spec.notAfterMs) return null;
     // Include members that were just removed, because they keep their part of the load while their lease may last.
@@ -188,12 +200,14 @@ export class Director {
     run: RunRecord,
     isReady: (id: MemberId) => boolean,
     { zoneOf, isLeaving }: Pick<Poll, "zoneOf" | "isLeaving">,
+    from?: From,
   ): MemberId | undefined {
     // Prefer an agent in one of the plan's zones, because other agents may have no route to the target.
     const hasWeight = (id: MemberId): boolean => run.spec.plan.zones?.some(({ name }) => name === zoneOf(id)) ?? true;
     // A member that has announced its leave would be removed in the middle of the phase.
     const stays = (id: MemberId): boolean => isReady(id) && !isLeaving(id);
-    return this.first(run, (id) => stays(id) && hasWeight(id)) ?? this.first(run, stays) ?? this.first(run, isReady);
+    const first = (fits: (id: MemberId) => boolean): MemberId | undefined => this.first(run, fits, from);
+    return first((id) => stays(id) && hasWeight(id)) ?? first(stays) ?? first(isReady);
   }
 
   #attempt(run: RunRecord, phase: OncePhase, poll: Poll, nowMs: number): Change {

@@ -101,7 +101,8 @@ export class OwnReport {
     const times = { type: "gauge", value: lastMs, atMs: 0, min: startMsOf(first), max: lastMs } as const;
     this.#countedSlots.set(metric, last);
     this.addSeries(seriesOfSlots(metric, first, last));
-    if (metric !== PER_SECOND.behind) this.addSeries([{ ...keyOfWhere(metric, "", this.#self), value: times }]);
+    if (metric !== PER_SECOND.behind && metric !== PER_SECOND.overdue)
+      this.addSeries([{ ...keyOfWhere(metric, "", this.#self), value: times }]);
   }
 
   addSeries(series: readonly Series[]): void {
@@ -112,7 +113,7 @@ export class OwnReport {
   addPhase({ spec: { plan }, control }: RunRecord, phase: Phase, series: readonly Series[]): void {
     const { warmUpMs } = plan;
     const isEarly =
-      phase === "renew" && (control.renewal?.latest.beganAtMs ?? 0) < control.startAtMs! + (warmUpMs ?? 0);
+      phase === "renew" && (control.renewal?.latest.beganAtMs ?? 0) < (control.startAtMs ?? NEVER) + (warmUpMs ?? 0);
     const isOfWarmUp = warmUpMs !== undefined && (phase === "setup" || isEarly);
     this.addSeries(isOfWarmUp ? series.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : series);
   }

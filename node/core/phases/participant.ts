@@ -9,7 +9,6 @@ import type { Outbox } from "../outbox.ts";
 import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
 import { renewalTimeoutMs, setupDataOf, withResult } from "../runs/renewal-record.ts";
 import { isActive, needsRenewals, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
-import { aborted } from "./director.ts";
 import type { OwnReport } from "./own-report.ts";
 
 const PHASES = ["setup", "teardown", "renew"] as const;
@@ -131,15 +130,15 @@ export class Participant {
       sizeBytes > MAX_SETUP_DATA_BYTES
         ? ({ outcome: "failed", data: null, error } as const)
         : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
-    const ended = { ...kept, endedAtMs: nowMs, ...(result.timedOut && ({ timedOut: true } as const)) };
+    const { timedOut, failures } = result;
+    const ended = { ...kept, endedAtMs: nowMs, ...(timedOut && { timedOut }), ...(failures && { failures }) };
     const begun = this.#begun.get(phase);
     assert(begun !== undefined, "a phase that ends has begun");
     const attempt = { ...begun, result: ended };
     if (phase !== "renew") return { [phase]: attempt };
     const { renewal } = run.control;
     if (renewal === undefined) return null;
-    const abort = ended.outcome === "aborted" && aborted({ cause: "script", reason: ended.error }, nowMs);
-    return { renewal: withResult(renewal, attempt), ...abort };
+    return { renewal: withResult(renewal, attempt) };
   }
 }
 

@@ -6,7 +6,7 @@ import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { hasFollowers } from "../../plan/schedule/sequence.ts";
 import type { In } from "../events.ts";
-import type { Bitset, Frame } from "../frame.ts";
+import type { Bitset, Frame, StartQuestion } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { zoningOf } from "../membership/run-stripes.ts";
@@ -14,9 +14,8 @@ import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
-import { needsPreparation, neverReady } from "../runs/phase-record.ts";
+import { needsPreparation } from "../runs/phase-record.ts";
 import { awaitsTurn } from "../runs/queue-record.ts";
-import { renewalDueMs, withAttempt } from "../runs/renewal-record.ts";
 import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { mergeStarts } from "../runs/sequence-record.ts";
@@ -27,7 +26,8 @@ import { Logs } from "./logs.ts";
 import type { Problem } from "./own-problems.ts";
 import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
-import { questionOf, Sequence } from "./sequence.ts";
+import { Renewer } from "./renewer.ts";
+import { Sequence } from "./sequence.ts";
 import { segmentsWithout, isComputable } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
@@ -60,6 +60,7 @@ interface Tracked {
   readonly logs: Logs;
   readonly director: Director;
   readonly sequence: Sequence;
+  readonly renewer: Renewer;
   /** The scenarios that others start after, and that the engine has finished. */
   endedScenarios: readonly number[];
   /** Null before this agent starts to prepare the run, and after the run's files have been released. */
@@ -124,7 +125,7 @@ export class Phases {
   /** Stores a snapshot of this agent's engine as its newest report. */
   report(run: RunRecord, snapshot: Snapshot, problems: readonly Problem[], nowMs: number): void {
     const subscribes = requestsOf(run.spec.plan).some(({ step }) => step.method === "SUBSCRIBE");
-    const { report, logs, director, zoneReport } = this.#track(run.spec.id);
+    const { report, logs, director, zoneReport, renewer } = this.#track(run.spec.id);
     zoneReport.noteEmptyZones(run, nowMs);
     if (snapshot.done) {
       logs.flush(nowMs);
@@ -132,7 +133,7 @@ export class Phases {
     }
     if (subscribes) report.noteClockError(this.#deps.clockErrorMs(), nowMs);
     report.take(run, snapshot);
-    report.noteProblems(run, problems);
+    report.noteProblems(run, [...problems, ...renewer.problems]);
     this.#report(run);
   }
 
@@ -148,14 +149,16 @@ export class Phases {
     return this.#tracked.get(run)?.logs.all() ?? [];
   }
 
-  /** Returns what this agent answers when a query asks whether it is ready. `id` may also be a question of `Sequence`. */
-  answer(id: RunId, nowMs: number): boolean {
+  /** Returns what this agent answers when a query asks whether it is ready. */
+  isReady(id: RunId, nowMs: number): boolean {
+    const run = this.#deps.runs.get(id);
+    return run !== undefined && this.#tracked.get(id)?.participant?.answer(run, nowMs) === true;
+  }
+
+  answer(id: RunId, question: StartQuestion, nowMs: number): boolean {
     const { runs } = this.#deps;
-    const question = questionOf(id);
-    const run = runs.get(question?.run ?? id);
-    if (run === undefined) return false;
-    if (question !== null) return runs.isOurs(run) && this.#track(question.run).sequence.answer(run, question, nowMs);
-    return this.#tracked.get(id)?.participant?.answer(run, nowMs) ?? false;
+    const run = runs.get(id);
+    return run !== undefined && runs.isOurs(run) && this.#track(id).sequence.answer(run, question, nowMs);
   }
 
   /** Returns true once this agent is ready for a run or has refused it. */
@@ -228,12 +231,12 @@ export class Phases {
     const poll: Poll = {
       view,
       heard: idsOf(collected.heard, true),
-      ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
+      ready: idsOf(collected.ready ?? EMPTY_BITSET, this.isReady(run.spec.id, nowMs)),
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
       // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
-      isLeaving: (id) => this.#isLeaving(id),
+      isLeaving: (id) => membership.members.get(id)?.state === "left",
     };
     const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);
     if (change === null) return;
@@ -248,15 +251,19 @@ export class Phases {
 
   #track(run: RunId): Tracked {
     const { self, out, membership, results, startLeadMs } = this.#deps;
-    return this.#tracked.getOrInsertComputed(run, () => ({
-      report: new OwnReport(self),
-      zoneReport: new ZoneReport(membership, this.#deps.node),
-      logs: new Logs(self, run, out),
-      director: new Director(() => membership.agreement, startLeadMs),
-      sequence: new Sequence({ membership, results, hasEnded: (...which) => this.#hasEnded(...which) }),
-      endedScenarios: [],
-      participant: null,
-    }));
+    return this.#tracked.getOrInsertComputed(run, () => {
+      const director = new Director(() => membership.agreement, startLeadMs);
+      return {
+        report: new OwnReport(self),
+        zoneReport: new ZoneReport(membership, this.#deps.node),
+        logs: new Logs(self, run, out),
+        director,
+        sequence: new Sequence({ membership, results, hasEnded: (...which) => this.#hasEnded(...which) }),
+        renewer: new Renewer(membership, director),
+        endedScenarios: [],
+        participant: null,
+      };
+    });
   }
 
   #hasEnded(run: RunRecord, scenario: number): boolean {
@@ -273,26 +280,13 @@ export class Phases {
     this.#nextMs = Math.min(this.#nextMs, changed.length > 0 ? nowMs : sequence.nextMs());
   }
 
-  /**
-   * Begins a renewal if one is due, and this agent is the first in hash order that can run it. No poll is needed, because
-   * a second attempt does no harm in the rare case that two members take themselves to be the first.
-   */
   #renew(run: RunRecord, nowMs: number): void {
-    const { self, membership, amend } = this.#deps;
-    const { agreement, members } = membership;
-    const { director, participant } = this.#track(run.spec.id);
-    const dueMs = renewalDueMs(run, (id) => !agreement.view.has(id) || agreement.isExcluded(id));
+    const { renewer, participant } = this.#track(run.spec.id);
+    const dueMs = renewer.dueMs(run);
     if (nowMs < dueMs) this.#nextMs = Math.min(this.#nextMs, dueMs);
-    if (nowMs < dueMs || participant?.isReady !== true || !agreement.hasLease(nowMs)) return;
-    const unready = new Set(neverReady(run));
-    const isReady = (id: MemberId): boolean => !unready.has(id);
-    const about = { zoneOf: (id: MemberId) => members.get(id)?.zone, isLeaving: (id: MemberId) => this.#isLeaving(id) };
-    if (director.runnerOf(run, isReady, about) === self)
-      amend(run, { renewal: withAttempt(run.control.renewal, self, nowMs) });
-  }
-
-  #isLeaving(id: MemberId): boolean {
-    return this.#deps.membership.members.get(id)?.state === "left";
+    renewer.noteAge(run, nowMs);
+    const renewal = participant?.isReady === true ? renewer.attempt(run, nowMs) : null;
+    if (renewal !== null) this.#deps.amend(run, { renewal });
   }
 
   #report(run: RunRecord): void {

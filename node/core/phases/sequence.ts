@@ -1,27 +1,30 @@
 // Agrees on the start of each scenario with `startAfter` (a follower) in one run.
 //
-// Two things must hold. The follower may start only when no agent can send for its predecessors any more. And it must get
-// a single start, because agents that count its arrivals from different instants would send some of them twice. One
-// announcement cannot ensure the second: its author might be cut off at once, start alone, and the others would decide again.
+// Three things must hold. The follower may start only when no agent can send for its predecessors any more. It must get a
+// single start, because agents that count its arrivals from different instants would send some of them twice. And the start
+// must be known before it has passed, also if the agent that chose it is lost just then. One announcement cannot ensure
+// that: its author might be cut off at once, start alone, and the others would decide again. So there are these steps:
 //
-// So there are two polls, each of which every member must answer with yes:
-//
-//   1. The run's director asks whether the predecessors have ended. It then *proposes* a start in the run's record.
-//   2. The proposal's author asks whether every member has that proposal, and whether the predecessors are still over, since
-//      iterations may have been on their way between two members. It then marks the start as *agreed*. Engines see only that.
-//
-// If the second poll takes so long that the start is too near, the author proposes a later one. If the author is lost, the
-// director completes its proposal unchanged, because the author may have marked it just before.
+//   1. The run's director asks every member whether the predecessors have ended. It asks twice, because iterations may have
+//      been on their way between two members. It then *proposes* a start in the run's record.
+//   2. The members *vote* for the proposal until shortly before that start. Whoever has the votes of a quorum marks the start
+//      as *agreed*, and engines see only that. The author asks for votes at once, and a few others if they do not hear from it.
+//   3. If the start passes without a mark, the director asks every member whether an agent that is gone may have its vote. If
+//      so, that agent may have started, and the start is marked unchanged. Otherwise the director proposes a later one.
 
 import { earliestEndMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import type { Scenario } from "../../plan/types.ts";
+import type { StartQuestion } from "../frame.ts";
 import { NEVER, SEQUENCE } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { RunId, RunRecord, ScenarioStart } from "../records.ts";
+import type { RunRecord, ScenarioStart } from "../records.ts";
 import type { Results } from "../results/results.ts";
 import { startMsOf } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
-import { UnanimousPoll } from "./unanimous-poll.ts";
+import { hasOlderMembers } from "../view/levels.ts";
+import { firstInHashOrder } from "../view/rings.ts";
+import type { AgreedView } from "../view/view.ts";
+import { type Answers, hasAll, Poll } from "./poll.ts";
 
 export interface Deps {
   readonly membership: Membership;
@@ -30,90 +33,173 @@ export interface Deps {
   hasEnded(run: RunRecord, scenario: number): boolean;
 }
 
-/** `proposedMs` is null in the first poll. */
-export interface Question {
-  readonly run: RunId;
-  readonly scenario: number;
-  readonly proposedMs: number | null;
-}
-
-function textOf({ run, scenario, proposedMs }: Question): string {
-  return `${run} ${scenario} ${proposedMs ?? "-"}`;
-}
-
-export function questionOf(text: string): Question | null {
-  const [, run, scenario, proposed] = /^(\S+) (\d+) (\d+|-)$/.exec(text) ?? [];
-  if (run === undefined) return null;
-  return { run, scenario: Number(scenario), proposedMs: proposed === "-" ? null : Number(proposed) };
-}
-
-/** What this agent has proposed for a follower. `memberFromMs` tells whether it has been out of the swarm since. */
-interface Authorship {
-  readonly proposals: number;
-  readonly memberFromMs: number;
+/** What this agent has done about one follower. */
+interface Follower {
+  readonly poll: Poll;
+  /** How often all members have said that the predecessors have ended, and how many starts this agent has proposed. */
+  endedPolls: number;
+  proposals: number;
+  vote: { readonly startTimeMs: number; readonly view: AgreedView } | null;
+  /** When this agent begins to ask for votes for the proposal with this start. */
+  asking: { readonly startTimeMs: number; readonly fromMs: number } | null;
 }
 
 export class Sequence {
   readonly #deps: Deps;
-  /** Both are keyed by the follower's index. */
-  readonly #polls = new Map<number, UnanimousPoll>();
-  readonly #authored = new Map<number, Authorship>();
+  readonly #followers = new Map<number, Follower>();
+  #nextMs = NEVER;
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
-  answer(run: RunRecord, { scenario, proposedMs }: Question, nowMs: number): boolean {
-    const { scenarios } = timedPlanOf(run);
-    const after = scenarios[scenario]?.after;
-    const { startAtMs } = run.control;
-    if (startAtMs === null || after === undefined) return false;
-    if ((proposalOf(run, scenario)?.startTimeMs ?? null) !== proposedMs) return false;
-    const isOver = (one: Scenario, index: number): boolean =>
-      !isWaiting(one) && nowMs >= startAtMs + earliestEndMs(one) && this.#deps.hasEnded(run, index);
-    return scenarios.every((one, index) => !after.names.includes(one.name) || isOver(one, index));
+  answer(run: RunRecord, question: StartQuestion, nowMs: number): boolean {
+    const { scenario } = question;
+    if (run.control.startAtMs === null || run.spec.plan.scenarios[scenario]?.after === undefined) return false;
+    const proposal = proposalOf(run, scenario);
+    if (question.kind === "ended") return proposal === undefined && this.#havePredecessorsEnded(run, scenario, nowMs);
+    const { startTimeMs } = question;
+    if (question.kind === "voted") return this.#mayBeAgreed(run, scenario, startTimeMs);
+    if (proposal?.startTimeMs !== startTimeMs || !this.#mayVote(run, proposal, nowMs)) return false;
+    const follower = this.#follower(scenario);
+    if (follower.vote?.startTimeMs !== startTimeMs)
+      follower.vote = { startTimeMs, view: this.#deps.membership.agreement.view };
+    return true;
   }
 
   /** Carries on this agent's polls for an active run that has a start time. Returns what they add to `control.starts`. */
   turn(run: RunRecord, isDirector: boolean, nowMs: number): ScenarioStart[] {
-    const { membership, results } = this.#deps;
-    const { self, agreement } = membership;
-    return timedPlanOf(run).scenarios.flatMap((follower, scenario) => {
+    this.#nextMs = NEVER;
+    return timedPlanOf(run).scenarios.flatMap((one, scenario) => {
+      if (!isWaiting(one)) return [];
       const proposal = proposalOf(run, scenario);
-      const question = { run: run.spec.id, scenario, proposedMs: proposal?.startTimeMs ?? null };
-      const hasAuthor = proposal !== undefined && agreement.view.has(proposal.author);
-      const asks = isWaiting(follower) && (hasAuthor ? proposal.author === self : isDirector);
-      if (!asks || !this.answer(run, question, nowMs)) {
-        this.#polls.delete(scenario);
-        return [];
-      }
-      const poll = this.#polls.getOrInsertComputed(scenario, () => new UnanimousPoll(membership, results));
-      return poll.ask(run, textOf(question), nowMs) ? [this.#decide(run, scenario, nowMs)] : [];
+      if (proposal === undefined) return (isDirector ? this.#awaitEnd(run, scenario, nowMs) : null) ?? [];
+      if (hasOlderMembers(this.#deps.membership.agreement.view))
+        return this.#askAllForVotes(run, proposal, isDirector, nowMs) ?? [];
+      if (nowMs < startMsOf(run) + proposal.startTimeMs) return this.#askForVotes(run, proposal, nowMs) ?? [];
+      return (isDirector ? this.#replace(run, proposal, nowMs) : null) ?? [];
     });
   }
 
   nextMs(): number {
-    return Math.min(NEVER, ...this.#polls.values().map((poll) => poll.nextMs()));
+    return this.#nextMs;
   }
 
-  #decide(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {
-    const { membership } = this.#deps;
-    const { delayMs, latestMs } = timedPlanOf(run).scenarios[scenario]!.after!;
-    const elapsedMs = nowMs - startMsOf(run);
-    const usualMs = membership.agreement.view.size === 1 ? SEQUENCE.aloneLeadMs : SEQUENCE.leadMs;
-    const authored = this.#authored.get(scenario);
-    // The lead grows with each proposal, so that a swarm whose polls are slow reaches an agreement too.
-    const proposals = Math.min(SEQUENCE.maxLeads, (authored?.proposals ?? 0) + 1);
-    const startTimeMs = Math.floor(Math.min(latestMs, elapsedMs + Math.max(delayMs, proposals * usualMs)));
-    const proposal = proposalOf(run, scenario);
-    const memberFromMs = membership.own().fromMs;
-    if (proposal !== undefined) {
-      const mayPostpone = proposal.author === membership.self && authored?.memberFromMs === memberFromMs;
-      const isTooNear = proposal.startTimeMs < elapsedMs + SEQUENCE.minLeadFraction * usualMs;
-      if (!mayPostpone || !isTooNear || startTimeMs <= proposal.startTimeMs) return { ...proposal, isAgreed: true };
+  #awaitEnd(run: RunRecord, scenario: number, nowMs: number): ScenarioStart | null {
+    const follower = this.#follower(scenario);
+    if (!this.#havePredecessorsEnded(run, scenario, nowMs)) {
+      follower.poll.cancel();
+      follower.endedPolls = 0;
+      return null;
     }
-    this.#authored.set(scenario, { proposals, memberFromMs });
-    return { scenario, startTimeMs, author: membership.self };
+    while (this.#isUnanimous(run, { kind: "ended", scenario }, nowMs))
+      if (++follower.endedPolls >= 2) return this.#propose(run, scenario, nowMs);
+    return null;
+  }
+
+  #askForVotes(run: RunRecord, proposal: ScenarioStart, nowMs: number): ScenarioStart | null {
+    const { scenario, startTimeMs } = proposal;
+    const follower = this.#follower(scenario);
+    if (follower.asking?.startTimeMs !== startTimeMs)
+      follower.asking = { startTimeMs, fromMs: nowMs + this.#delayMs(run, proposal) };
+    const { fromMs } = follower.asking;
+    this.#nextMs = Math.min(this.#nextMs, startMsOf(run) + startTimeMs, nowMs < fromMs ? fromMs : NEVER);
+    if (nowMs < fromMs || !this.#mayVote(run, proposal, nowMs)) return null;
+    const isQuorum = ({ view, yes }: Answers): boolean => view.isQuorum(view.setWhere((id) => yes.has(id)));
+    const answers = this.#ask(run, { kind: "vote", scenario, startTimeMs }, isQuorum, nowMs);
+    return answers && { ...proposal, isAgreed: true };
+  }
+
+  /** Agents of 0.9 do not remember their votes. So with one of them in the view, all must vote, and no start is replaced. */
+  #askAllForVotes(run: RunRecord, proposal: ScenarioStart, isDirector: boolean, nowMs: number): ScenarioStart | null {
+    const { self, agreement } = this.#deps.membership;
+    const { scenario, startTimeMs, author } = proposal;
+    const asks = agreement.view.has(author) ? author === self : isDirector;
+    const isAgreed = asks && this.#isUnanimous(run, { kind: "vote", scenario, startTimeMs }, nowMs);
+    return isAgreed ? { ...proposal, isAgreed } : null;
+  }
+
+  #replace(run: RunRecord, proposal: ScenarioStart, nowMs: number): ScenarioStart | null {
+    const { scenario, startTimeMs } = proposal;
+    if (this.#mayBeAgreed(run, scenario, startTimeMs)) return { ...proposal, isAgreed: true };
+    const haveAllResponded = (answers: Answers): boolean => hasAll(answers.heard, answers, run);
+    const answers = this.#ask(run, { kind: "voted", scenario, startTimeMs }, haveAllResponded, nowMs);
+    if (answers === null) return null;
+    const later = this.#propose(run, scenario, nowMs);
+    // `yes` always has this agent.
+    return answers.yes.size === 1 && later.startTimeMs > startTimeMs ? later : { ...proposal, isAgreed: true };
+  }
+
+  #propose(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {
+    const { delayMs, latestMs } = timedPlanOf(run).scenarios[scenario]!.after!;
+    const follower = this.#follower(scenario);
+    // The lead grows with each proposal, so that a swarm whose polls are slow reaches an agreement too.
+    follower.proposals = Math.min(SEQUENCE.maxLeads, follower.proposals + 1);
+    const pauseMs = proposalOf(run, scenario) === undefined ? delayMs : 0;
+    const atMs = nowMs - startMsOf(run) + Math.max(pauseMs, follower.proposals * this.#leadMs());
+    return { scenario, startTimeMs: Math.floor(Math.min(latestMs, atMs)), author: this.#deps.membership.self };
+  }
+
+  #leadMs(): number {
+    return this.#deps.membership.agreement.view.size === 1 ? SEQUENCE.aloneLeadMs : SEQUENCE.leadMs;
+  }
+
+  /** Returns how long this agent leaves a proposal to others before it asks for votes itself. */
+  #delayMs({ spec }: RunRecord, { author }: ScenarioStart): number {
+    const { self, agreement } = this.#deps.membership;
+    if (author === self) return 0;
+    const others = agreement.view.ids.filter((id) => id !== author);
+    const rank = firstInHashOrder(spec.id, others, SEQUENCE.backups).indexOf(self);
+    return rank < 0 ? NEVER : (rank + 1) * SEQUENCE.backupDelayMs;
+  }
+
+  #mayVote(run: RunRecord, { scenario, startTimeMs }: ScenarioStart, nowMs: number): boolean {
+    if (hasOlderMembers(this.#deps.membership.agreement.view)) return true;
+    const elapsedMs = nowMs - startMsOf(run);
+    const votedMs = this.#follower(scenario).vote?.startTimeMs ?? startTimeMs;
+    // A vote binds until its start has passed, so that two proposals cannot both get a quorum.
+    if (votedMs !== startTimeMs && elapsedMs < votedMs) return false;
+    return elapsedMs < startTimeMs - SEQUENCE.minLeadFraction * this.#leadMs();
+  }
+
+  /** A member that has marked the start says so itself. Only one that has left the view since the vote cannot. */
+  #mayBeAgreed(run: RunRecord, scenario: number, startTimeMs: number): boolean {
+    const { vote } = this.#follower(scenario);
+    if (proposalOf(run, scenario)?.isAgreed === true) return true;
+    return vote?.startTimeMs === startTimeMs && vote.view !== this.#deps.membership.agreement.view;
+  }
+
+  #havePredecessorsEnded(run: RunRecord, scenario: number, nowMs: number): boolean {
+    const { scenarios } = timedPlanOf(run);
+    const { names } = scenarios[scenario]!.after!;
+    const isOver = (one: Scenario, index: number): boolean =>
+      !isWaiting(one) && nowMs >= startMsOf(run) + earliestEndMs(one) && this.#deps.hasEnded(run, index);
+    return scenarios.every((one, index) => !names.includes(one.name) || isOver(one, index));
+  }
+
+  #ask(run: RunRecord, question: StartQuestion, areEnough: (all: Answers) => boolean, nowMs: number): Answers | null {
+    const { poll } = this.#follower(question.scenario);
+    const answers = poll.ask(run, question, areEnough, nowMs);
+    this.#nextMs = Math.min(this.#nextMs, poll.nextMs());
+    return answers;
+  }
+
+  #isUnanimous(run: RunRecord, question: StartQuestion, nowMs: number): boolean {
+    const { poll } = this.#follower(question.scenario);
+    const isUnanimous = poll.isUnanimous(run, question, nowMs);
+    this.#nextMs = Math.min(this.#nextMs, poll.nextMs());
+    return isUnanimous;
+  }
+
+  #follower(scenario: number): Follower {
+    const { membership, results } = this.#deps;
+    return this.#followers.getOrInsertComputed(scenario, () => ({
+      poll: new Poll(membership, results),
+      endedPolls: 0,
+      proposals: 0,
+      vote: null,
+      asking: null,
+    }));
   }
 }
 

@@ -3,7 +3,7 @@
 
 import { ANY_POINTS } from "../aggregation/series-cursor.ts";
 import type { Agreement } from "../agreement/agreement.ts";
-import type { Bitset } from "../frame.ts";
+import type { Bitset, Question } from "../frame.ts";
 import {
   LONG_AGO,
   RETRY_TIMEOUT_MS,
@@ -32,7 +32,7 @@ import {
 } from "../view/bitset.ts";
 import type { FanOut } from "./fan-out.ts";
 import type { PartialAggregate } from "./partial-aggregate.ts";
-import { PendingQuery, type PendingQueries, type QueryParams } from "./pending-queries.ts";
+import { isSameQuestion, PendingQuery, type PendingQueries, type QueryParams } from "./pending-queries.ts";
 
 /** The retries made so far while collecting results. */
 interface Retries {
@@ -105,10 +105,12 @@ export class Coordinator {
   }
 
   /** Returns a collection of the run's results that is already in progress and that a second request can share. */
-  inProgress(run: RunId, withSeries: boolean, isFolded: boolean): Gather | undefined {
-    return [...this.#open].find(
-      (one) => one.run === run && (one.withSeries || !withSeries) && (isFolded || !one.pendingQuery.params.isFolded),
-    );
+  inProgress(run: RunId, withSeries: boolean, isFolded: boolean, question?: Question): Gather | undefined {
+    return [...this.#open].find((one) => {
+      const { params } = one.pendingQuery;
+      const isSame = one.run === run && isSameQuestion(params.question, question);
+      return isSame && (one.withSeries || !withSeries) && (isFolded || !params.isFolded);
+    });
   }
 
   open(params: QueryParams, settings: Pick<Gather, "withSeries" | "extraMs" | "mayDial">, nowMs: number): Gather {

@@ -1,7 +1,7 @@
 // Tracks the result queries that this agent has sent, for itself or on behalf of a peer, and the responses so far.
 
 import { assert } from "../assert.ts";
-import type { Query, QueryResponse, Part, Report, Scope } from "../frame.ts";
+import type { Query, QueryResponse, Part, Question, Report, Scope } from "../frame.ts";
 import { MEMBERS_KEPT } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
@@ -12,7 +12,12 @@ import { hasAllSeries } from "./reports.ts";
 
 /** The parameters of a query that are the same for every recipient. */
 export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">> &
-  Pick<Query, "fromSecond" | "isFolded">;
+  Pick<Query, "fromSecond" | "isFolded" | "question">;
+
+export function isSameQuestion(a: Question | undefined, b: Question | undefined): boolean {
+  const keyOf = (question?: Question): string => JSON.stringify(question, ["kind", "scenario", "startTimeMs"]);
+  return a === b || keyOf(a) === keyOf(b);
+}
 
 /** The state of one query whose results are being collected from the members of a view. */
 export class PendingQuery {

@@ -1,7 +1,7 @@
 // Responds to result queries from peers. A response holds this agent's own results, the results of the members to which
 // it forwards the query, and its stored copies of the reports of members that do not respond.
 
-import type { Query, Report, Scope } from "../frame.ts";
+import type { Query, Question, Report, Scope } from "../frame.ts";
 import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, NEVER, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
@@ -13,6 +13,9 @@ import { PendingQuery, type PendingQueries } from "./pending-queries.ts";
 import type { Reports } from "./reports.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, type Transfers } from "./transfers.ts";
+
+/** Returns this agent's answer to a poll. Without a question, it says whether the agent is ready for the run. */
+export type Answer = (run: RunId, question?: Question) => boolean;
 
 /** A peer's query that this agent is serving. */
 interface ServedQuery {
@@ -35,7 +38,7 @@ export class Responder {
   readonly #reports: Reports;
   readonly #pendingQueries: PendingQueries;
   readonly #fanOut: FanOut;
-  readonly #isReady: (run: RunId) => boolean;
+  readonly #answer: Answer;
   readonly #served = new Set<ServedQuery>();
 
   constructor(
@@ -46,9 +49,9 @@ export class Responder {
     reports: Reports,
     pendingQueries: PendingQueries,
     fanOut: FanOut,
-    isReady: (run: RunId) => boolean,
+    answer: Answer,
   ) {
-    this.#isReady = isReady;
+    this.#answer = answer;
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
@@ -82,8 +85,16 @@ export class Responder {
     const isTooMany = this.#served.size >= MAX_PENDING_QUERIES;
     if (isTooMany) this.#out.dropped.gathers++;
     if (view === null || isTooMany) return this.#respondAlone(from, query, true);
-    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0, isFolded } = query;
-    const params = { run, have, fromPoint, sinceMs, fromSecond, ...(isFolded && { isFolded }) };
+    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0, isFolded, question } = query;
+    const params = {
+      run,
+      have,
+      fromPoint,
+      sinceMs,
+      fromSecond,
+      ...(isFolded && { isFolded }),
+      ...(question && { question }),
+    };
     const pendingQuery = new PendingQuery(view, params);
     const nextPartMs = nowMs + PART_AFTER * scope.timeoutMs;
     this.#served.add({
@@ -98,9 +109,9 @@ export class Responder {
     const others = copyOf(scope.ask, view.size);
     const position = view.positionOf(this.#self);
     if (position >= 0 && has(others, position)) {
-      const isWanted = isEmpty(scope.silent) || has(scope.silent, position);
+      const isWanted = question === undefined && (isEmpty(scope.silent) || has(scope.silent, position));
       pendingQuery.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, params) : null);
-      if (this.#isReady(run)) pendingQuery.collected.addReady(positionsOf([position], view.size));
+      if (this.#answer(run, question)) pendingQuery.collected.addReady(positionsOf([position], view.size));
       remove(others, position);
     }
     const timeoutMs = scope.timeoutMs * TIMEOUT_PER_HOP;
@@ -157,6 +168,7 @@ export class Responder {
   }
 
   #heldFor(query: Query, isWanted: (member: MemberId) => boolean): Report[] {
+    if (query.question !== undefined) return [];
     const known = new Map(query.have.map(({ member, sequence }) => [member, sequence]));
     const members = this.#reports.members(query.run).filter((member) => member !== this.#self && isWanted(member));
     return members.flatMap((member) => this.#reports.after(query.run, member, known.get(member) ?? 0) ?? []);
@@ -169,7 +181,7 @@ export class Responder {
   #respondAlone(from: MemberId, query: Query, isTagged: boolean): void {
     const { members } = this.#membership;
     const known = query.have.find(({ member }) => member === this.#self)?.sequence ?? 0;
-    const own = this.#reports.after(query.run, this.#self, known);
+    const own = query.question === undefined ? this.#reports.after(query.run, this.#self, known) : null;
     const held = this.#heldFor(query, (member) => members.get(member)?.state !== "alive");
     const tag = isTagged ? { queryResponse: { id: query.id, more: true } } : {};
     for (const report of own === null ? held : [own, ...held])

@@ -8,7 +8,7 @@ import type { AddedUp } from "../aggregation/merge-reports.ts";
 import { ANY_POINTS } from "../aggregation/series-cursor.ts";
 import { summarise } from "../aggregation/summary.ts";
 import type { ToolFields } from "../aggregation/tools.ts";
-import type { Frame } from "../frame.ts";
+import type { Frame, Question } from "../frame.ts";
 import {
   ASSUMED_STEP_BYTES,
   MAX_TRANSFER_TIMEOUT_MS,
@@ -28,7 +28,7 @@ import { FanOut } from "./fan-out.ts";
 import { PendingQueries } from "./pending-queries.ts";
 import { Replication } from "./replication.ts";
 import { NO_SERIES, Reports } from "./reports.ts";
-import { Responder } from "./responder.ts";
+import { type Answer, Responder } from "./responder.ts";
 import { Series } from "./series.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, Transfers } from "./transfers.ts";
@@ -52,7 +52,7 @@ export class Results {
 
   /**
    * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
-   * round-trip time to a typical neighbour. `isReady` says whether this agent is ready for a run that must be prepared.
+   * round-trip time to a typical neighbour.
    */
   constructor(
     self: MemberId,
@@ -60,7 +60,7 @@ export class Results {
     out: Outbox,
     isKnown: (run: RunId) => boolean,
     roundTripMs: () => number,
-    isReady: (run: RunId) => boolean = () => false,
+    answer: Answer = () => false,
     toolFieldsOf?: ToolFields,
   ) {
     this.#toolFieldsOf = toolFieldsOf;
@@ -78,7 +78,7 @@ export class Results {
       this.#reports,
       this.#pendingQueries,
       fanOut,
-      isReady,
+      answer,
     );
     this.#replication = new Replication(self, membership, out, this.#transfers, this.#reports, isKnown);
   }
@@ -163,6 +163,18 @@ export class Results {
     return gather;
   }
 
+  /** Asks all members a question, or returns such a query that is already in progress. */
+  poll(run: RunId, question: Question, nowMs: number): Gather {
+    const params = { run, question, have: [], fromPoint: NO_SERIES, sinceMs: nowMs, isFolded: true };
+    const settings = { withSeries: false, extraMs: this.#slowerMs(), mayDial: () => true };
+    return this.#coordinator.inProgress(run, false, true, question) ?? this.#coordinator.open(params, settings, nowMs);
+  }
+
+  /** Returns the extra time that a query gets while members are short of CPU. */
+  #slowerMs(): number {
+    return this.#membership.agreement.slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
+  }
+
   #gatherFor(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
     const id = run.spec.id;
     const isFolded = !withSeries || (tablesAtMs !== undefined && this.#areFresh(run, tablesAtMs, nowMs));
@@ -172,8 +184,7 @@ export class Results {
     const gone = this.#reports.members(id).filter((member) => !view.has(member));
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
-    const extraMs = Math.max(slowerMs, this.#extraMs(run, isFolded, nowMs));
+    const extraMs = Math.max(this.#slowerMs(), this.#extraMs(run, isFolded, nowMs));
     // To query members that did not respond, a gather opens dozens of new connections. An agent that is short of CPU
     // cannot afford those handshakes, so its live summaries do without such members.
     const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
@@ -198,12 +209,12 @@ export class Results {
     return Math.min(MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS * transferMs(sizeBytes));
   }
 
-  /** Handles timeouts and sends the responses that are due. Returns this agent's gathers that have finished. */
+  /** Handles timeouts and sends the responses that are due. Returns this agent's gathers of results that have finished. */
   turn(nowMs: number): Gather[] {
     this.#pendingQueries.expire(nowMs);
     this.#responder.turn(nowMs);
     this.#transfers.turn(nowMs);
-    return this.#coordinator.finished(nowMs);
+    return this.#coordinator.finished(nowMs).filter(({ pendingQuery }) => pendingQuery.params.question === undefined);
   }
 
   nextMs(): number {

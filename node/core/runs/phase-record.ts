@@ -46,7 +46,10 @@ export function withPhases(winner: RunControl, a: RunControl, b: RunControl): Ru
   const setup = isSameStart ? betterAttempt(a.setup, b.setup) : winner.setup;
   const teardown = betterAttempt(a.teardown, b.teardown);
   const absences = mergeAbsences(a.absences, b.absences);
-  const renewal = isSameStart ? mergeRenewals(a.renewal, b.renewal) : winner.renewal;
+  // Renewals may begin before the run has a start time, and belong to the setup whose result they replace.
+  const renewalOf = (one: RunControl): RunControl["renewal"] =>
+    attemptText(one.setup) === attemptText(setup) ? one.renewal : undefined;
+  const renewal = mergeRenewals(renewalOf(a), renewalOf(b));
   const starts = isSameStart ? mergeStarts(a.starts, b.starts) : winner.starts;
   const changed = Object.entries({ setup, teardown, absences, renewal, starts }).filter(
     ([key, value]) => value !== winner[key as keyof RunControl],
@@ -60,7 +63,10 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
   const rank = ({ result }: PhaseRecord): number => (result === undefined ? 0 : result.outcome === "passed" ? 2 : 1);
   const order = rank(a) - rank(b) || a.attempt - b.attempt;
   if (order !== 0) return order > 0 ? a : b;
-  if (attemptText(a) === attemptText(b)) return b.result?.timedOut && !a.result?.timedOut ? b : a;
+  // An older agent passes on a result without the fields that it does not know.
+  const known = ({ result }: PhaseRecord): number =>
+    Number(result?.timedOut === true) + Number(result?.failures !== undefined);
+  if (attemptText(a) === attemptText(b)) return known(b) > known(a) ? b : a;
   return attemptText(a) < attemptText(b) ? a : b;
 }
 

@@ -1,7 +1,7 @@
 // Provides pure functions on the part of a run record that holds the renewals of the setup's result.
 
-import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { MIN_RENEWAL_TIMEOUT_MS, RENEWAL_RETRY_MS, RENEWAL_SLACK_MS } from "../limits.ts";
+import { MAX_RENEWAL_WAIT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { RENEWAL } from "../limits.ts";
 import type { PhaseRecord, Renewal, RunControl, RunRecord } from "../records.ts";
 
 /** Returns what VUs and the teardown get: the newest renewed value, or else the result of the setup. */
@@ -9,28 +9,52 @@ export function setupDataOf({ setup, renewal }: Pick<RunControl, "setup" | "rene
   return renewal?.value === undefined ? (setup?.result?.data ?? null) : renewal.value.data;
 }
 
-/**
- * A renewal that hangs must be given up while the old value is still good, so its timeout is about one interval. A setup
- * that is slow by nature gets more.
- */
-export function renewalTimeoutMs({ spec: { plan }, control: { setup } }: RunRecord): number {
-  const setupMs = (setup?.result?.endedAtMs ?? 0) - (setup?.beganAtMs ?? 0);
-  const wantedMs = Math.ceil(Math.max(plan.renewEveryMs!, MIN_RENEWAL_TIMEOUT_MS, 3 * setupMs));
-  return Math.min(phaseTimeoutMs(plan, "renew")!, wantedMs);
+/** Returns when the attempt began that has returned the newest value. A token's life begins during it. */
+export function setupDataAtMs({ setup, renewal }: RunControl): number {
+  return (renewal?.value ?? setup!).beganAtMs;
 }
 
 /**
- * Returns when the next attempt is due. An interval counts from the beginning of an attempt, because a token's life begins
- * during it. After failures, the pause doubles up to the interval.
+ * An attempt that hangs must be given up while the old value is still good, and in time for another agent to try. So the
+ * timeout is a part of the interval at first, and grows in case the login has only become slow.
  */
+export function renewalTimeoutMs({ spec: { plan }, control }: RunRecord): number {
+  const ofInterval = plan.renewEveryMs! * Math.min(1, attemptsSinceValue(control) * RENEWAL.timeoutFraction);
+  const wantedMs = Math.ceil(Math.max(ofInterval, RENEWAL.minTimeoutMs, 3 * setupMsOf(control)));
+  return Math.min(phaseTimeoutMs(plan, "renew")!, wantedMs);
+}
+
+/** Returns when the next attempt is due. An interval counts from the beginning of an attempt, like the life of its token. */
 export function renewalDueMs(run: RunRecord, isLost: (member: string) => boolean): number {
-  const { setup, renewal } = run.control;
+  const { control } = run;
   const everyMs = run.spec.plan.renewEveryMs!;
-  const { attempt, member, beganAtMs, result } = renewal?.latest ?? setup!;
-  if (result === undefined) return isLost(member) ? beganAtMs : beganAtMs + renewalTimeoutMs(run) + RENEWAL_SLACK_MS;
+  const { member, beganAtMs, result } = control.renewal?.latest ?? control.setup!;
+  if (result === undefined) return isLost(member) ? beganAtMs : beganAtMs + renewalTimeoutMs(run) + RENEWAL.slackMs;
   if (result.outcome === "passed") return beganAtMs + everyMs;
-  const failures = attempt - (renewal?.value?.attempt ?? 0);
-  return result.endedAtMs + Math.min(everyMs, RENEWAL_RETRY_MS * 2 ** (failures - 1));
+  const maxPauseMs = Math.max(RENEWAL.pauseMs, Math.min(RENEWAL.maxPauseMs, everyMs * RENEWAL.maxPauseFraction));
+  return result.endedAtMs + Math.min(maxPauseMs, attemptsSinceValue(control) * RENEWAL.pauseMs);
+}
+
+/** Returns from when the newest value is overdue: once an attempt has failed, or a login as slow as the setup would be over. */
+export function overdueFromMs({ spec: { plan }, control }: RunRecord): number {
+  const everyMs = plan.renewEveryMs!;
+  const hasFailed = attemptsSinceValue(control) > Number(control.renewal?.latest.result === undefined);
+  const usualMs = Math.max(RENEWAL.usualMs, Math.min(everyMs, 1.5 * setupMsOf(control)));
+  return setupDataAtMs(control) + everyMs + (hasFailed ? 0 : usualMs);
+}
+
+/** Returns true while the start waits, because the setup took so long that its login is older than the interval. */
+export function awaitsFirstRenewal({ spec: { plan }, control: { setup, renewal } }: RunRecord, nowMs: number): boolean {
+  if (plan.renewEveryMs === undefined || setup?.result === undefined || renewal?.value !== undefined) return false;
+  return nowMs >= setup.beganAtMs + plan.renewEveryMs && nowMs < setup.result.endedAtMs + MAX_RENEWAL_WAIT_MS;
+}
+
+function attemptsSinceValue({ renewal }: RunControl): number {
+  return (renewal?.latest.attempt ?? 0) - (renewal?.value?.attempt ?? 0);
+}
+
+function setupMsOf({ setup }: RunControl): number {
+  return (setup?.result?.endedAtMs ?? 0) - (setup?.beganAtMs ?? 0);
 }
 
 export function withAttempt(renewal: Renewal | undefined, member: string, beganAtMs: number): Renewal {
@@ -40,10 +64,11 @@ export function withAttempt(renewal: Renewal | undefined, member: string, beganA
 
 /** Returns the renewal after an attempt has ended. Only `value` holds the data, so that a frame carries it once. */
 export function withResult(renewal: Renewal, ended: Required<PhaseRecord>): Renewal {
-  const { attempt, beganAtMs, result } = ended;
+  const { attempt, member, beganAtMs, result } = ended;
   const latest = { ...ended, result: { ...result, data: null } };
-  if (result.outcome === "aborted") return { ...renewal, latest };
-  if (result.outcome === "failed") return { ...renewal, latest, failed: renewal.failed + 1, error: result.error };
+  // `test.abort()` after a failed login means that the test cannot begin, but a running one still has its value.
+  if (result.outcome !== "passed")
+    return { ...renewal, latest, failed: renewal.failed + 1, error: result.error, failedOn: member };
   return { ...renewal, latest, passed: renewal.passed + 1, value: { attempt, beganAtMs, data: result.data } };
 }
 
@@ -52,8 +77,15 @@ export function mergeRenewals(a: Renewal | undefined, b: Renewal | undefined): R
   if (a === undefined || b === undefined || a === b) return a ?? b;
   const { latest } = higher(a, b, ({ latest: one }) => [one.attempt, one.beganAtMs, one.member, one.result ? 1 : 0]);
   const { value } = higher(a, b, (one) => [one.value?.attempt ?? 0, one.value?.beganAtMs ?? 0, one.value?.data ?? ""]);
-  const { failed, error } = higher(a, b, (one) => [one.failed, one.error]);
-  return { latest, passed: Math.max(a.passed, b.passed), failed, error, ...(value && { value }) };
+  const { failed, error, failedOn } = higher(a, b, (one) => [one.failed, one.error, one.failedOn ?? ""]);
+  return {
+    latest,
+    passed: Math.max(a.passed, b.passed),
+    failed,
+    error,
+    ...(failedOn && { failedOn }),
+    ...(value && { value }),
+  };
 }
 
 function higher(a: Renewal, b: Renewal, keyOf: (one: Renewal) => readonly (number | string)[]): Renewal {

@@ -163,8 +163,8 @@ export function teardownUntilMs(run: RunRecord): number {
 
 /** Returns whether the result of a run's setup must be kept fresh: for iterations that will start, or for the teardown. */
 export function needsRenewals(run: RunRecord, nowMs: number): boolean {
-  const { startAtMs, setup, teardown } = run.control;
-  if (run.spec.plan.renewEveryMs === undefined || startAtMs === null || setup?.result === undefined) return false;
+  const { setup, teardown } = run.control;
+  if (run.spec.plan.renewEveryMs === undefined || setup?.result?.outcome !== "passed") return false;
   return isActive(run, nowMs) || (isDraining(run, nowMs) && needsTeardown(run) && teardown === undefined);
 }
 

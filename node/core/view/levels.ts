@@ -29,3 +29,8 @@ export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pi
 export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
   return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);
 }
+
+/** Returns true if a member is of the previous release, and may follow its rules in a protocol that has changed since. */
+export function hasOlderMembers(view: AgreedView): boolean {
+  return tooOldIn(view, { level: PROTOCOL_LEVEL }).length > 0;
+}

@@ -47,6 +47,7 @@ export interface RunUpdate {
   /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
   readonly waits?: Waits;
+  readonly setupDataAtMs?: number | undefined;
   /** The agreed starts of scenarios with `startAfter`, and the epoch of scenario-ends.ts. */
   readonly starts?: Starts | undefined;
   readonly epoch?: number;

@@ -3,6 +3,7 @@
 import { FRESH_START_MS, LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { hasLastingVus, ThreadMoves } from "../../plan/schedule/moving-vus.ts";
 import { OverloadWatch } from "../../plan/schedule/overload.ts";
@@ -29,7 +30,7 @@ import { VusLoad } from "../executors/vus.ts";
 import { NO_RUNNER, WaitingLoad } from "../executors/waiting.ts";
 import { Arena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
-import { coverTime } from "../recording/overrun.ts";
+import { coverTime, noteScenarioEnd } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { TargetWatch } from "../recording/target-watch.ts";
@@ -42,6 +43,7 @@ import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
 import type { EventLoop } from "./event-loop.ts";
 import type { FromWorker, PassMessage, RetargetMessage, RunUpdate, StartMessage } from "./messages.ts";
+import { Resumption } from "./resumption.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { StopOrder } from "./stop-order.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
@@ -84,6 +86,8 @@ export class RunLoad {
   readonly #widthMs: number;
   readonly #gate: Gate;
   readonly #stop: StopOrder;
+  /** Null unless the run renews its setup and needs a lease. */
+  readonly #resumption: Resumption | null;
   readonly #resources: ThreadResources;
   readonly #moves: ThreadMoves;
   readonly #runnerOf: RunnerFactory;
@@ -91,6 +95,8 @@ export class RunLoad {
   /** The scenarios that others start after, and what the thread has last reported about their ends. */
   readonly #predecessors: readonly number[];
   #ends: { readonly epoch: number; readonly scenarios: readonly number[] };
+  /** The scenarios of fixed iterations whose end has yet to be recorded. A run's only scenario ends with the run. */
+  readonly #untimed: Set<number>;
   /** Null if the run cannot spread, or has spread. */
   #overload: OverloadWatch | null;
   /** True if the lease, the agent's permission to send load, had expired at the latest call of `turn`. */
@@ -106,6 +112,10 @@ export class RunLoad {
     this.#start = start;
     this.#timed = withStarts(start.plan, start.starts);
     this.#predecessors = predecessorsIn(start.plan);
+    const { scenarios } = start.plan;
+    this.#untimed = new Set(
+      scenarios.keys().filter((i) => scenarios.length > 1 && hasFixedIterations(scenarios[i]!.executor)),
+    );
     this.#ends = { epoch: start.epoch ?? 0, scenarios: [] };
     this.#segments = start.segments;
     this.#deps = deps;
@@ -127,11 +137,16 @@ export class RunLoad {
     const resources = (this.#resources = preloaded ?? threadResources(start.run, inputs, deps.notify, start.plan));
     resources.setupData = inputs.setupData;
     const stop = (this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0)));
+    const { setupDataAtMs } = start;
+    const isRenewed = setupDataAtMs !== undefined && !ignoresLease;
+    const resumption = isRenewed ? new Resumption(start.plan.renewEveryMs!, setupDataAtMs, clock.lease()) : null;
+    this.#resumption = resumption;
     // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
     const isOpen = (monotonic = clock.monotonicMs()): boolean =>
       !resources.isAborted &&
       stop.allowsRequests(clock.swarmOf(monotonic)) &&
-      (ignoresLease || clock.isLeased(monotonic));
+      (ignoresLease || clock.isLeased(monotonic)) &&
+      (resumption === null || !resumption.isHeld(clock.leaseGeneration()));
     this.#gate = new Gate(isOpen, wake);
     this.#moves = new ThreadMoves(start.startAtMs);
     this.#moves.follow(start.segments, start.waits);
@@ -161,7 +176,8 @@ export class RunLoad {
     const { clock, loop } = this.#deps;
     const beganMs = clock.monotonicMs();
     loop.beforeWork(beganMs);
-    const lease = this.#start.ignoresLease ? UNBOUNDED : agentLease;
+    if (this.#resumption?.follow(agentLease, nowMs)) this.interrupt();
+    const lease = this.#lease(agentLease);
     this.#lapsed = nowMs > lease.untilMs;
     this.#turnMs = nowMs;
     this.#gate.isStopped = this.#stop.interruptAtMs < Number.POSITIVE_INFINITY;
@@ -177,6 +193,7 @@ export class RunLoad {
       if (load.turn(nowMs, limit, lease)) more = true;
     }
     if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
+    if (this.#untimed.size > 0) this.#timeEnds(nowMs);
     if (this.#predecessors.length > 0) this.#reportEnds(nowMs);
     if (this.#resources.isAborted || !this.#stop.allowsRequests(nowMs)) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
@@ -207,6 +224,7 @@ export class RunLoad {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
     const { segments, assigned, epoch = 0 } = message;
+    if (this.#resumption !== null) this.#resumption.setupDataAtMs = message.setupDataAtMs!;
     this.#segments = segments;
     this.#endAtMs = message.endAtMs;
     this.#timed = withStarts(plan, message.starts);
@@ -235,6 +253,15 @@ export class RunLoad {
   renew(setupData: string | null): void {
     this.#resources.setupData = setupData;
     this.#arena.series.conceal(concealedOf(this.#resources));
+  }
+
+  #timeEnds(nowMs: number): void {
+    for (const index of this.#untimed) {
+      const part = this.#parts[index]!;
+      if (nowMs < part.span.startMs || !hasEnded(part, nowMs)) continue;
+      this.#untimed.delete(index);
+      noteScenarioEnd(this.#arena.series, this.#timed.scenarios[index]!.name, this.startAtMs, nowMs);
+    }
   }
 
   #reportEnds(nowMs: number): void {
@@ -303,8 +330,8 @@ export class RunLoad {
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }
 
-  #lease(): Lease {
-    return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
+  #lease(agentLease = this.#deps.clock.lease()): Lease {
+    return this.#start.ignoresLease ? UNBOUNDED : (this.#resumption?.leaseOf(agentLease) ?? agentLease);
   }
 
   readonly #intervalAt = (swarmMs: number): number => Math.floor((swarmMs - this.startAtMs) / this.#widthMs);

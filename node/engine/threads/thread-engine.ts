@@ -185,10 +185,10 @@ export class ThreadEngine {
       this.#changeStart(run, a);
       return;
     }
-    const { segments, factors = [] } = a;
+    const { segments, factors = [], ranges, starts, setupDataAtMs } = a;
     const { endAtMs, graceMs } =
       run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
-    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges, starts: a.starts };
+    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges, starts, setupDataAtMs };
     this.#renew(run, beginning.inputs);
     this.#orderStop(run, Math.min(a.interruptAtMs ?? Infinity, run.abortedAtMs ?? Infinity));
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
@@ -406,7 +406,7 @@ export class ThreadEngine {
   }
 
   #updateOf(index: number, run: Run): RunUpdate {
-    const { run: id, plan, startAtMs, endAtMs, factors, starts } = run.assignment;
+    const { run: id, plan, startAtMs, endAtMs, factors, starts, setupDataAtMs } = run.assignment;
     const graceMs = Math.min(run.assignment.graceMs ?? Infinity, new StopOrder(run.stop).interruptAtMs - endAtMs);
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
@@ -414,7 +414,18 @@ export class ThreadEngine {
       startAtMs + startTimeMs < run.resumedAtMs ? EMPTY_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
     );
     const [segments, waits] = [run.threadShares[index]!, run.moves.waitsOf(index)];
-    return { run: id, endAtMs, graceMs, factors, segments, assigned, waits, starts, epoch: run.ends.epoch };
+    return {
+      run: id,
+      endAtMs,
+      graceMs,
+      factors,
+      segments,
+      assigned,
+      waits,
+      starts,
+      setupDataAtMs,
+      epoch: run.ends.epoch,
+    };
   }
 
   #renew(run: Run, inputs: RunInputs): void {

@@ -57,6 +57,11 @@ export const RUN_METERS = {
     SCENARIO,
     "VUs that a constant-vus or ramping-vus scenario currently requires of the whole swarm; aggregate with max, not sum",
   ),
+  setupAge: gauge(
+    "setup_age_seconds",
+    RUN,
+    "With renewEvery, the age of the setup's or renewal's result that this agent's VUs get; aggregate with max",
+  ),
   generatorVerdict: gauge(
     "generator_verdict",
     [...RUN, "thread"],

@@ -23,6 +23,8 @@ export const PER_SECOND = {
   busy: named("busy"),
   paused: named("paused"),
   noLease: named("no_lease"),
+  /** The renewal of the setup's result had failed or was late. */
+  overdue: named("overdue"),
 } as const;
 
 /** This gauge spans the times at which the endpoint or agent `name` had the events of the tags `of` and `key`. */

@@ -239,6 +239,8 @@ export const VUS_MOVED = "vus_moved";
 
 /** This gauge has the milliseconds into the run at which something that is counted happened after the end of the load. */
 export const COUNTED_UNTIL = "loadswarm.counted_until";
+/** This gauge has the milliseconds into the run at which a thread had finished the fixed iterations of the tag `scenario`. */
+export const SCENARIO_END = "loadswarm.scenario_end";
 /** This counter has the milliseconds that a k6 script's `setup` and `teardown` took. As in k6, rates include them. */
 export const PHASE_TIME = "loadswarm.phase_time";
 

@@ -42,6 +42,8 @@ export interface Assignment {
   readonly ignoresLease?: boolean;
   /** The JSON text that the run's setup or its latest renewal returned. The field is absent if there is none. */
   readonly setupData?: string;
+  /** With `renewEvery`, when the attempt began that has returned `setupData`. */
+  readonly setupDataAtMs?: number | undefined;
   /** Orders that move unused iterations and data rows between agents. Absent if the run has none that can move. */
   readonly ranges?: RangeOrders | undefined;
   /** The VUs that may still be running on other agents. Absent if the run has no lasting VUs. */

@@ -65,8 +65,9 @@ export function blocksOf(
   return blocks;
 }
 
-/** Returns true if two scenarios may have iterations in flight at the same time. */
+/** Returns true if two scenarios cannot share VUs, usually because they may have iterations in flight at the same time. */
 export function overlap(a: Scenario, b: Scenario): boolean {
+  if (a.after?.hasOwnVus || b.after?.hasOwnVus) return true;
   if (a.after?.earlier.includes(b.name) || b.after?.earlier.includes(a.name)) return false;
   return earliestStartMs(a) < latestEndMs(b) && earliestStartMs(b) < latestEndMs(a);
 }

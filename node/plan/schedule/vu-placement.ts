@@ -6,6 +6,7 @@
 // `stages[].maxVUs`, and JMeter's thread groups if they run in sequence or share state, so that their first threads share a JVM.
 
 import type { Plan, Scenario } from "../types.ts";
+import { hasFollowers } from "./sequence.ts";
 import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 import { firstPlaceInZones } from "./zone-stripes.ts";
@@ -16,15 +17,31 @@ import { firstPlaceInZones } from "./zone-stripes.ts";
  */
 export const PLACEMENT_LEVEL = 7;
 
+/** From this level on, a script's scenario with `startAfter` has VUs of its own, as it has when k6 runs the script. */
+export const OWN_VUS_LEVEL = 9;
+
 const placedPlans = new WeakMap<Plan, Plan>();
+const plansWithOwnVus = new WeakMap<Plan, Plan>();
 const parsedPlans = new WeakMap<Plan, Plan>();
 
 /** Returns the plan that a run of this protocol level executes. It is the parsed one if the level changes nothing. */
 export function planAtLevel(plan: Plan, level = 0): Plan {
   const parsed = parsedPlans.get(plan) ?? plan;
-  const result = level < PLACEMENT_LEVEL ? parsed : placedPlans.getOrInsertComputed(parsed, withPlaces);
+  const base = level < OWN_VUS_LEVEL ? parsed : plansWithOwnVus.getOrInsertComputed(parsed, withOwnVus);
+  const result = level < PLACEMENT_LEVEL ? base : placedPlans.getOrInsertComputed(base, withPlaces);
   parsedPlans.set(result, parsed);
   return result;
+}
+
+/** Only a script's VU keeps its variables from one scenario to the next. */
+export function hasScriptFollowers(plan: Plan): boolean {
+  return plan.countsAsK6 === true && hasFollowers(plan);
+}
+
+function withOwnVus(plan: Plan): Plan {
+  if (!hasScriptFollowers(plan)) return plan;
+  const own = (one: Scenario): Scenario => (one.after ? { ...one, after: { ...one.after, hasOwnVus: true } } : one);
+  return { ...plan, scenarios: plan.scenarios.map(own) };
 }
 
 function withPlaces(plan: Plan): Plan {

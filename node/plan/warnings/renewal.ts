@@ -10,6 +10,6 @@ export function renewalWarningsOf(plan: Plan): string[] {
     return hasRenew ? ["renew does not run; give its interval with renewEvery or --renew-every"] : [];
   if (hasRenew || phaseTimeoutMs(plan, "teardown") === null) return [];
   const fault = "each renewal repeats the whole setup, and the teardown removes only what the last one has created";
-  if (plan.countsAsK6) return [`${fault}; if setup() does more than log in, export renew(data) for the login`];
+  if (plan.mayExportRenew) return [`${fault}; if setup() does more than log in, export renew(data) for the login`];
   return [`${fault}; if the setup does more than log in, use a plan whose renew steps have only the login`];
 }

@@ -24,6 +24,7 @@ const WHY: Readonly<Record<Period["kind"], string>> = {
   no_quorum: "agents had no quorum, as they could not reach a majority of the swarm (see their logs)",
   overloaded: "agents were short of CPU or paused (give them more CPU)",
   vu_limit: "all VUs were busy",
+  renewal: "the load waited for a new result of the setup before it resumed",
 };
 
 const AT_LIMIT = "agents were at their limit of memory, file descriptors or iterations in flight (raise that limit)";

@@ -10,6 +10,7 @@ import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
 import { periodsOf } from "../periods.ts";
+import { briefName } from "../periods.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
 import { attemptsOf } from "./counts.ts";
@@ -33,9 +34,9 @@ export function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): st
 
 export function failedRenewals({ renewals }: Summary): string[] {
   if (!renewals?.failed) return [];
-  const { passed, failed, error = "no reason is known" } = renewals;
+  const { passed, failed, error = "no reason is known", agent } = renewals;
   const part = `${failed} of ${counted(passed + failed, "attempt")} to renew the setup's result failed, so the VUs kept the old value, which may have expired`;
-  return [`${part}; the last error: ${onOneLine(error)}`];
+  return [`${part}; the last error${agent ? `, on agent ${briefName(agent)}` : ""}: ${onOneLine(error)}`];
 }
 
 export function scenariosNotStarted(summary: Summary): string[] {

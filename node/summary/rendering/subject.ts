@@ -1,10 +1,10 @@
 // Says what a run tested: its targets, its load, its time and its cost. Every report has these facts.
 
 import type { Summary } from "../../core/summary-type.ts";
-import { counted, duration, firstNames } from "../format.ts";
+import { counted, duration, firstNames, trim } from "../format.ts";
 import { costTexts } from "../judging/cost.ts";
 import { phasesOf, phaseText } from "../metrics.ts";
-import { hasEnded } from "../state.ts";
+import { hasEnded, hasSequence } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 
 /** Only this many targets and scenarios are named, so that the results stay in view. */
@@ -16,12 +16,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
   const scenarios = Object.entries(summary.scenarios);
   // Summaries of earlier releases do not describe the load.
   const loads = scenarios.map(
-    ([name, { load, executor, startSeconds }]) =>
-      (scenarios.length > 1 ? `${name}: ` : "") +
-      (load ?? executor) +
-      (startSeconds === undefined || startSeconds > summary.durationSeconds
-        ? ""
-        : ` (at ${duration(Math.round(10 * startSeconds) * 100)})`),
+    ([name, one]) => (scenarios.length > 1 ? `${name}: ` : "") + (one.load ?? one.executor) + timingText(one, summary),
   );
   const start = startedAt?.replace(/T([\d:]*).*/, " $1 UTC");
   const time =
@@ -43,6 +38,17 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
   ];
   return all.filter(([, entries]) => entries.length > 0);
+}
+
+/** The run's rates say little about scenarios in sequence, so each gets its own. */
+function timingText({ startSeconds, seconds, rate }: Summary["scenarios"][string], summary: Summary): string {
+  const hasStarted = startSeconds !== undefined && startSeconds <= summary.durationSeconds;
+  const tenths = (value: number): string => duration(Math.round(10 * value) * 100);
+  const facts = [
+    ...(hasStarted ? [`at ${tenths(startSeconds)}`] : []),
+    ...(seconds && hasSequence(summary.scenarios) ? [`${trim(rate!)}/s in ${tenths(seconds)}`] : []),
+  ];
+  return facts.length === 0 ? "" : ` (${facts.join(", ")})`;
 }
 
 function renewalTexts({ renewals }: Summary): string[] {

@@ -14,6 +14,7 @@ export const k6: Tool = {
     runsInSandbox: true,
     numbersIterations: true,
     countsAsK6: true,
+    mayExportRenew: true,
     hasRatesOfWholeRun: true,
     mayLackVariables: true,
     tagsTrafficByIteration: true,

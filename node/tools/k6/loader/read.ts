@@ -33,8 +33,9 @@ export const read: Reader = async (input, context) => {
     mustRepeat: origin === "agent",
   });
   const document: Document = JSON.parse(loaded.document);
+  const { iterations: _ofK6, ...ours } = options;
   const remaining = { ...loaded.loadFlags, ...(isEndless && { duration: FOREVER_MS }) };
-  applyLoadFlags(document, loaded.plan, file, isOurs ? { ...options, iterations: null } : remaining, context);
+  applyLoadFlags(document, loaded.plan, file, isOurs ? ours : remaining, context);
   const { distribution } = loaded;
   const zones =
     distribution === null || typeof options.zones === "string" ? null : await zonesOf(distribution, file, context);
