@@ -56,7 +56,7 @@ const FEATURES: readonly Feature[] = [
   {
     name: "renewEvery in an Artillery file",
     level: 9,
-    isUsedBy: (plan) => plan.renewEveryMs !== undefined && plan.script !== undefined && !plan.mayExportRenew,
+    isUsedBy: (plan) => plan.renewEveryMs !== undefined && plan.runsInSandbox === true && !plan.mayExportRenew,
   },
   {
     name: "a threshold on the tag call",

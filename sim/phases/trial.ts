@@ -56,6 +56,39 @@ export function trialOf(seed: number): Trial {
   };
 }
 
+/** Draws a short follower with a rate, and one fault just when its start is proposed or agreed. */
+export function aimedTrialOf(seed: number): Trial {
+  const random = new Random(seed ^ 0xa13);
+  const trial = trialOf(seed);
+  const [first] = trial.plan.scenarios as [Scenario];
+  const [second] = constantRate("second", 20, 8).scenarios as [Scenario];
+  const scenarios = inSequence([first, { ...second, name: "second" }], (name) => (name === "second" ? ["first"] : []));
+  const fault: Fault = {
+    kind: random.pick(["crash", "unplug", "leave", "partition", "partition", "pause"] as const),
+    trigger: random.pick(["proposed", "agreed"] as const),
+    afterMs: random.pick([0, 0, 1, 20]),
+    isAimed: random.next() < 0.8,
+    pick: random.next(),
+    forMs: random.between(500, 14_000),
+  };
+  const plan = { ...trial.plan, ...longestOf(scenarios), scenarios };
+  return { ...trial, agents: 3 + random.below(5), plan, faults: [fault] };
+}
+
+/** Draws an agent that leaves just before a predecessor ends, and may still run its iterations after the others have none. */
+export function leaverTrialOf(seed: number): Trial {
+  const random = new Random(seed ^ 0x1ea);
+  const trial = aimedTrialOf(seed);
+  const [first, second] = trial.plan.scenarios as [Scenario, Scenario];
+  const executor = { kind: "per-vu-iterations", vus: 2, iterations: 1, maxDurationMs: 40_000 } as const;
+  const { after: _after, ...follower } = { ...second, startTimeMs: 0 };
+  const written = [{ ...first, executor, startTimeMs: 0, gracefulStopMs: 30_000 }, follower];
+  const scenarios = inSequence(written, (name) => (name === "second" ? ["first"] : []));
+  const leave: Fault = { kind: "leave", trigger: "start", afterMs: 500, isAimed: false, pick: random.next(), forMs: 0 };
+  const plan = { ...trial.plan, ...longestOf(scenarios), scenarios };
+  return { ...trial, agents: 3, plan, iterationMs: [random.between(4000, 7000), 100], faults: [leave] };
+}
+
 /** Draws one long scenario whose tokens live for two intervals, which is the least that the manual advises. */
 export function loginTrialOf(seed: number): Trial {
   const random = new Random(seed ^ 0x109);

@@ -125,7 +125,7 @@ const LAYERS: Record<string, string[]> = {
     "run.ts standalone-context.ts tools.ts",
     "process-engine.ts",
     "listener.ts",
-    "event-loop.ts runners.ts stop-order.ts thread-resources.ts",
+    "event-loop.ts resumption.ts runners.ts stop-order.ts thread-resources.ts",
     "log.ts",
     "messages.ts",
   ],

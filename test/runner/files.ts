@@ -20,6 +20,7 @@ export const NIGHTLY_GROUPS = {
   chaos: /^test\/(chaos|zones)\//,
   hostile: /^test\/hostile\//,
   soak: /^test\/sim\/many-seeds/,
+  phases: /^test\/sim\/phases\//,
   simulator: /^test\/(sim|core)\//,
   timing: /^test\/timing\//,
   "timeline-real": /^test\/timeline\/real/,

@@ -7,7 +7,7 @@
 //
 //   1. The run's director asks every member whether the predecessors have ended. It asks twice, because iterations may have
 //      been on their way between two members. It then *proposes* a start in the run's record.
-//   2. The members *vote* for the proposal until shortly before that start. Whoever has the votes of a quorum marks the start
+//   2. The members *vote* for the proposal until shortly before that start. A member with the votes of a quorum marks the start
 //      as *agreed*, and engines see only that. The author asks for votes at once, and a few others if they do not hear from it.
 //   3. If the start passes without a mark, the director asks every member whether an agent that is gone may have its vote. If
 //      so, that agent may have started, and the start is marked unchanged. Otherwise the director proposes a later one.

@@ -46,10 +46,7 @@ export function withPhases(winner: RunControl, a: RunControl, b: RunControl): Ru
   const setup = isSameStart ? betterAttempt(a.setup, b.setup) : winner.setup;
   const teardown = betterAttempt(a.teardown, b.teardown);
   const absences = mergeAbsences(a.absences, b.absences);
-  // Renewals may begin before the run has a start time, and belong to the setup whose result they replace.
-  const renewalOf = (one: RunControl): RunControl["renewal"] =>
-    attemptText(one.setup) === attemptText(setup) ? one.renewal : undefined;
-  const renewal = mergeRenewals(renewalOf(a), renewalOf(b));
+  const renewal = isSameStart ? mergeRenewals(a.renewal, b.renewal) : winner.renewal;
   const starts = isSameStart ? mergeStarts(a.starts, b.starts) : winner.starts;
   const changed = Object.entries({ setup, teardown, absences, renewal, starts }).filter(
     ([key, value]) => value !== winner[key as keyof RunControl],

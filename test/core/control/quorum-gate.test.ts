@@ -14,10 +14,8 @@ function holding(heard, { lineage = "a", cold } = {}) {
   const agreement = Object.assign(swarm.agreement, { markActive() {} });
   const { view } = agreement;
   const collected = { heard: set(view, heard), ready: set(view, cold ?? "") };
-  const results = {
-    gather: () => ({ lineage, wanted: set(view, "abc"), pendingQuery: { view, collected } }),
-    hasQuorum: () => view.isQuorum(collected.heard),
-  };
+  const gather = () => ({ lineage, wanted: set(view, "abc"), pendingQuery: { view, collected } });
+  const results = { gather, poll: gather, hasQuorum: () => view.isQuorum(collected.heard) };
   const gate = new QuorumGate(swarm, results, cold !== undefined);
   gate.hold({}, runOf(plan(1, 1), null), 0);
   return { swarm, agreement, turn: (ms) => gate.turn(NOW + ms, ms)[0]?.isAccepted };
