@@ -148,8 +148,8 @@ function endAfter(document: Document, scenarios: readonly Scenario[], lengthMs: 
   }
 }
 
-/** The times of a scenario with `startAfter` count from the end of its predecessors. */
-const delayMsOf = ({ after, startTimeMs }: Scenario): number => after?.delayMs ?? startTimeMs;
+/** The `startTime` of a scenario with `startAfter` is a pause before the load, and not a part of it. */
+const delayMsOf = ({ after, startTimeMs }: Scenario): number => (after === undefined ? startTimeMs : 0);
 const endMsOf = (scenario: Scenario): number => delayMsOf(scenario) + lengthMsOf(scenario);
 
 /**

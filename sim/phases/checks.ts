@@ -11,6 +11,8 @@ import type { Trial } from "./trial.ts";
 
 /** Without a fault, a follower starts within this time after its predecessors have ended, or within its `startTime` more. */
 const START_WITHIN_MS = 3000;
+/** An agreement among several agents takes at least this long. */
+const MIN_GAP_MS = 500;
 /** The agents' clocks differ from the target's by up to this much. */
 const CLOCK_ERROR_MS = 5;
 /** A renewed value reaches every engine within this time after its attempt has ended. */
@@ -27,7 +29,7 @@ export function violationsOf(trial: Trial, outcome: Outcome): string[] {
   return [
     ...(world.target.duplicates > 0 ? [`${world.target.duplicates} iterations ran twice`] : []),
     ...trial.plan.scenarios.flatMap((scenario, index) => ofFollower(scenario, index, trial, outcome)),
-    ...ofRenewals(trial, outcome),
+    ...(trial.coresEach === undefined ? ofRenewals(trial, outcome) : []),
     ...(Number.isFinite(trial.login.tokenLifeMs) ? tokenViolationsOf(trial, outcome) : []),
   ];
 }
@@ -54,6 +56,9 @@ function ofFollower(follower: Scenario, index: number, { plan, agents }: Trial, 
   if (firstMs < endMs) faults.push(`${name} began ${endMs - firstMs} ms before its predecessors had ended`);
   if (firstMs < startMs - CLOCK_ERROR_MS)
     faults.push(`${name} began ${startMs - firstMs} ms before the start in the summary`);
+  // The start cuts off what is left of a predecessor, which must happen only to agents that could not be asked.
+  if (struck.length > 0 && struck.every(({ kind }) => kind === "leave") && startMs - endMs < MIN_GAP_MS)
+    faults.push(`${name} cut a predecessor short`);
   const isLossless = struck.every(({ kind }) => kind !== "crash" && kind !== "unplug");
   if (isLossless && received !== iterations.started) faults.push(`${name} sent ${received} of ${iterations.started}`);
   // A single fault costs no more than the part of the load that its agents had, whichever of them has set the start.

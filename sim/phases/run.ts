@@ -12,6 +12,7 @@ import type { Fault, Trial } from "./trial.ts";
 
 const SETTLE_MS = 6000;
 const PREPARE_MS = 300;
+const SHORTAGE_MS = 45_000;
 /** No trial lasts this long, unless a run never ends. */
 const MAX_MS = 400_000;
 /** The swarm is whole again this long after a fault has ended. */
@@ -74,6 +75,8 @@ class TrialRunner {
     const world = this.#world;
     for (let i = 0; i < this.#trial.agents; i++) world.join();
     world.runFor(SETTLE_MS);
+    const { agents, coresEach } = this.#trial;
+    if (coresEach !== undefined) world.starve(world.living(), agents * coresEach, SHORTAGE_MS);
     world.publish(world.living()[0]!, this.#trial.plan, (reply) => {
       if (reply.kind === "published") this.#run = reply.run.spec.id;
     });

@@ -29,6 +29,8 @@ export interface Fault {
 export interface Trial {
   readonly seed: number;
   readonly agents: number;
+  /** The part of a core that each agent has, if it is short of CPU. The others then need far longer to remove a lost one. */
+  readonly coresEach?: number;
   readonly plan: Plan;
   /** The iterations of VU v last `iterationMs[v mod length]`. */
   readonly iterationMs: readonly number[];
@@ -72,13 +74,14 @@ export function aimedTrialOf(seed: number): Trial {
     forMs: random.between(500, 14_000),
   };
   const plan = { ...trial.plan, ...longestOf(scenarios), scenarios };
-  return { ...trial, agents: 3 + random.below(5), plan, faults: [fault] };
+  const shortage = random.next() < 0.4 && { coresEach: 0.009 };
+  return { ...trial, ...shortage, agents: 3 + random.below(5), plan, faults: [fault] };
 }
 
 /** Draws an agent that leaves just before a predecessor ends, and may still run its iterations after the others have none. */
 export function leaverTrialOf(seed: number): Trial {
   const random = new Random(seed ^ 0x1ea);
-  const trial = aimedTrialOf(seed);
+  const { coresEach: _coresEach, ...trial } = aimedTrialOf(seed);
   const [first, second] = trial.plan.scenarios as [Scenario, Scenario];
   const executor = { kind: "per-vu-iterations", vus: 2, iterations: 1, maxDurationMs: 40_000 } as const;
   const { after: _after, ...follower } = { ...second, startTimeMs: 0 };
@@ -86,7 +89,7 @@ export function leaverTrialOf(seed: number): Trial {
   const scenarios = inSequence(written, (name) => (name === "second" ? ["first"] : []));
   const leave: Fault = { kind: "leave", trigger: "start", afterMs: 500, isAimed: false, pick: random.next(), forMs: 0 };
   const plan = { ...trial.plan, ...longestOf(scenarios), scenarios };
-  return { ...trial, agents: 3, plan, iterationMs: [random.between(4000, 7000), 100], faults: [leave] };
+  return { ...trial, agents: 3, plan, iterationMs: [random.between(4000, 5500), 100], faults: [leave] };
 }
 
 /** Draws one long scenario whose tokens live for two intervals, which is the least that the manual advises. */

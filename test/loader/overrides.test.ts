@@ -153,3 +153,30 @@ test("--duration stretches a plan of users, and its scenarios keep their order",
     ],
   );
 });
+
+test("flags change the scenarios that nothing waits for, and leave the seeding as written", () => {
+  const flow = [{ get: "/" }];
+  const seed = { executor: "shared-iterations", vus: 2, iterations: 10, flow };
+  const load = { executor: "constant-vus", vus: 3, duration: "30s", startAfter: "seed", startTime: "10s", flow };
+  const loaded = parse({ name: "p", target: "http://127.0.0.1:9", scenarios: { seed, load } });
+  const [written] = loaded.plan.scenarios;
+  const changedBy = (values) => {
+    const [first, second] = parse(withOverrides(loaded, "f", values)).plan.scenarios;
+    assert.deepEqual([first.executor, second.after.names], [written.executor, ["seed"]]);
+    return [second.executor.vus, second.executor.durationMs, second.after.delayMs];
+  };
+  assert.deepEqual(changedBy({ duration: 80_000 }), [3, 80_000, 10_000]);
+  assert.deepEqual(changedBy({ vus: 1, duration: 5000 }), [1, 5000, 10_000]);
+  assert.deepEqual(changedBy({ vus: 7 }), [7, 30_000, 10_000]);
+});
+
+test("--duration takes no length from the default limit of fixed iterations beside the load", () => {
+  const flow = [{ get: "/" }];
+  const scenarios = {
+    once: { executor: "shared-iterations", vus: 1, iterations: 1, flow },
+    load: { executor: "constant-vus", vus: 3, duration: "30s", flow },
+  };
+  const loaded = parse({ name: "p", target: "http://127.0.0.1:9", scenarios });
+  const [once, load] = parse(withOverrides(loaded, "f", { duration: 60_000 })).plan.scenarios;
+  assert.deepEqual([once.executor.maxDurationMs, load.executor.durationMs], [60_000, 60_000]);
+});

@@ -133,10 +133,11 @@ export class Sequence {
   #propose(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {
     const { delayMs, latestMs } = timedPlanOf(run).scenarios[scenario]!.after!;
     const follower = this.#follower(scenario);
-    // The lead grows with each proposal, so that a swarm whose polls are slow reaches an agreement too.
+    // The lead grows with each proposal and with a shortage of CPU, so that a swarm whose polls are slow reaches an agreement too.
     follower.proposals = Math.min(SEQUENCE.maxLeads, follower.proposals + 1);
     const pauseMs = proposalOf(run, scenario) === undefined ? delayMs : 0;
-    const atMs = nowMs - startMsOf(run) + Math.max(pauseMs, follower.proposals * this.#leadMs());
+    const leadMs = this.#deps.membership.agreement.slowdown.scale(follower.proposals * this.#leadMs(), "capped");
+    const atMs = nowMs - startMsOf(run) + Math.max(pauseMs, leadMs);
     return { scenario, startTimeMs: Math.floor(Math.min(latestMs, atMs)), author: this.#deps.membership.self };
   }
 

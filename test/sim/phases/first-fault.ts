@@ -3,11 +3,11 @@
 import "../../../node/tools/table.ts";
 import { violationsOf } from "../../../sim/phases/checks.ts";
 import { runTrial } from "../../../sim/phases/run.ts";
-import * as trials from "../../../sim/phases/trial.ts";
+import { aimedTrialOf, leaverTrialOf, loginTrialOf } from "../../../sim/phases/trial.ts";
 
 const [kind, seeds] = process.argv.slice(2);
 for (let seed = 1; seed <= Number(seeds); seed++) {
-  const trial = trials[kind](seed);
+  const trial = { aimedTrialOf, leaverTrialOf, loginTrialOf }[kind](seed);
   const violations = violationsOf(trial, runTrial(trial));
   if (violations.length === 0) continue;
   console.log(`seed ${seed}: ${violations.join("; ")}`);

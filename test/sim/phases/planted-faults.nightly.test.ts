@@ -31,7 +31,7 @@ const FAULTS = {
     "return wasLost && isOutdated",
     "return false",
     "loginTrialOf",
-    /a token of/,
+    /a token of|an expired token/,
   ],
   "the timeline has no renewals": ["phases/phases.ts", "...renewer.problems", "", "loginTrialOf", /no period covers/],
   "a follower does not wait for a leaver": [
@@ -39,7 +39,7 @@ const FAULTS = {
     "untilMs + drainMs",
     "untilMs",
     "leaverTrialOf",
-    /before its predecessors/,
+    /cut a predecessor short/,
   ],
   "only the author asks for votes": ["phases/sequence.ts", "rank < 0 ?", "true ?", "aimedTrialOf", /second ran \d+ of/],
   "an author needs no votes": [
