@@ -64,7 +64,10 @@ async function runUntil(command, hasEnough, meanwhile = () => {}) {
     "--json",
     join(folder, "s.json"),
   );
-  await Promise.race([until("the target has seen enough", hasEnough, 90_000), running.then(({ stderr }) => assert.fail(stderr))]);
+  await Promise.race([
+    until("the target has seen enough", hasEnough, 90_000),
+    running.then(({ stderr }) => assert.fail(stderr)),
+  ]);
   await meanwhile();
   await loadswarm("stop", "--all", "--to", agents[0].apiUrl);
   const { stdout, stderr } = await running;
