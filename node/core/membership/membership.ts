@@ -35,6 +35,8 @@ export class Membership {
   #foundings = 0;
   /** The time at which this agent last saw a majority, or began to wait for one. */
   #majorityMs: number;
+  /** When this agent last saw a majority of a swarm that it has since returned to. Null once it sees one again. */
+  #formerMajorityMs: number | null = null;
   /** The ids of the changed records that have not been gossiped to the neighbours yet. */
   readonly #updates: Ids;
   /** These members have departed since the last call of `takeGone`. */
@@ -246,6 +248,7 @@ export class Membership {
     const former = this.#formerLineages.find(lineage);
     if (former?.chain.remembers(from) !== true) return false;
     this.#switchLineage(former, nowMs);
+    this.#formerMajorityMs = startOf(former.majorityWindow);
     former.linkClosed(from, nowMs);
     former.turn(former.nextMs(), nowMs);
     this.take(records, nowMs);
@@ -263,6 +266,7 @@ export class Membership {
     this.#formerLineages.forget(agreement.lineage);
     this.#agreement = agreement;
     this.#majorityMs = nowMs;
+    this.#formerMajorityMs = null;
     this.hasRequestedJoin = false;
     this.#pendingChanges.follow(agreement.chain);
     this.#noteAllReplaced(nowMs);
@@ -362,9 +366,12 @@ export class Membership {
     return this.#out.links.values().some((id) => this.#agreement.view.has(id));
   }
 
-  /** Returns when this agent last saw a majority of its swarm, or entered that swarm. */
+  /**
+   * Returns when this agent last saw a majority of its swarm, or first entered that swarm. A return does not count, or two
+   * agents without a majority would call each other back for as long as the swarm has a waiting run.
+   */
   get majorityMs(): number {
-    return this.#majorityMs;
+    return this.#formerMajorityMs ?? this.#majorityMs;
   }
 
   /**
@@ -377,7 +384,10 @@ export class Membership {
     if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.markUnreachable(id);
     this.#neighbours.turn(this.#agreement.view);
     if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
-    if (this.#agreement.isAlone() || this.#agreement.seesMajority(nowMs)) this.#majorityMs = nowMs;
+    if (this.#agreement.isAlone() || this.#agreement.seesMajority(nowMs)) {
+      this.#majorityMs = nowMs;
+      this.#formerMajorityMs = null;
+    }
     // Do not found a new swarm if this one has a run and we have had a vote in it, or if its majority may soon admit
     // us.
     const isBound = !isIdle && !this.isNewcomer();

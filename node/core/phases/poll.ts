@@ -91,7 +91,8 @@ export class Poll {
     const step = agreement.steps().findLast(({ fromMs }) => fromMs <= nowMs);
     if (!agreement.hasLease(nowMs) || step?.view !== agreement.view || step.holders.length > 0) return false;
     return members.all().every(({ id, state, untilMs }) => {
-      const mayDrain = state === "left" && !agreement.view.has(id) && untilMs !== NEVER;
+      // The view is in effect, so a time that is still ahead comes from the clock of an earlier swarm.
+      const mayDrain = state === "left" && !agreement.view.has(id) && untilMs <= nowMs;
       return !mayDrain || nowMs >= untilMs + drainMs;
     });
   }
