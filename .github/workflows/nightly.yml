@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        group: [soak, phases, simulator, timeline]
+        group: [soak, phases, queue, simulator, timeline]
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }

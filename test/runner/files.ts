@@ -21,6 +21,7 @@ export const NIGHTLY_GROUPS = {
   hostile: /^test\/hostile\//,
   soak: /^test\/sim\/many-seeds/,
   phases: /^test\/sim\/phases\//,
+  queue: /^test\/sim\/histories\/queue/,
   simulator: /^test\/(sim|core)\//,
   timing: /^test\/timing\//,
   "timeline-real": /^test\/timeline\/real/,
