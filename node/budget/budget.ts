@@ -45,6 +45,12 @@ export const SHEDDING_TEXTS: Readonly<Record<Resource, string>> = {
     "this agent has reached its limit of open files, and sheds load until requests end; to hold more, raise ulimit -n",
 };
 
+/** Takes the place of `SHEDDING_TEXTS` in the logs of the runs that are not to blame. */
+export function sheddingForText(resource: Resource, holder: string): string {
+  const what = resource === "files" ? "open files" : "memory";
+  return `run ${holder} has brought this agent to its limit of ${what}, so it sheds load until requests end`;
+}
+
 /** Each thread of a process has its own object over the same memory. */
 export class Budget {
   readonly memory: SharedArrayBuffer;

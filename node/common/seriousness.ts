@@ -13,6 +13,8 @@ const MIN_SHARE = 0.01;
 
 /** Returns the seconds of the whole load that a period has spoilt. */
 function seriousnessOf({ kind, seconds, share = 1 }: Ranked): number {
+  // What another run has cost is in periods of its own.
+  if (kind === "overlap") return 0;
   return seconds * Math.max(MIN_SHARE, share) * (kind === "slow" ? WEIGHT_OF_SLOW : 1);
 }
 

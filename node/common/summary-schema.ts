@@ -256,12 +256,29 @@ export const OUTCOME = v.object({
 
 /** One entry of the timeline: a time in which something went wrong, and on which side. */
 export const PERIOD = v.object({
-  kind: v.picklist(["no_answer", "errors", "slow", "agent_lost", "no_quorum", "overloaded", "vu_limit", "renewal"]),
+  kind: v.picklist([
+    "no_answer",
+    "errors",
+    "slow",
+    "agent_lost",
+    "no_quorum",
+    "overloaded",
+    "vu_limit",
+    "renewal",
+    "overlap",
+  ]),
   side: v.picklist(["target", "generator", "test", "other_run"]),
   atSeconds: amount,
   seconds: amount,
-  /** Up to ten of the endpoints or agents that were affected. Absent if all were, or if it is not known which. */
+  /** Up to ten of the endpoints or agents that were affected, or the other run. Absent if all were, or if it is not known which. */
   names: optional(v.array(v.string())),
+  /** For `overlap`: who published the other run, and whether the two had a host and port in common. */
+  owner: optional(v.string()),
+  sameTarget: flag,
+  /** For `overlap`, what this run lacked because the other took most of it. */
+  took: optional(v.array(v.picklist(["cpu", "memory", "connections"]))),
+  /** For `overloaded`, the other run that caused it. */
+  causedBy: optional(v.string()),
   /** The requests that failed or were slow. For the side `generator`, the agents that were affected. */
   count: optional(amount),
   /** For `errors` and `renewal`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */

@@ -42,6 +42,7 @@ import { OwnProblems } from "./phases/own-problems.ts";
 import { Phases } from "./phases/phases.ts";
 import type { Action, LineageId, LogLine, MemberId, RunId, RunRecord } from "./records.ts";
 import { Restarts } from "./restart/restarts.ts";
+import { Overlaps } from "./results/overlaps.ts";
 import { Results } from "./results/results.ts";
 import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
@@ -69,6 +70,7 @@ export class SwarmMachine {
   readonly #quorumGate: QuorumGate;
   readonly #abortMonitor: AbortMonitor;
   readonly #results: Results;
+  readonly #overlaps: Overlaps;
   readonly #runStates: RunStates;
   readonly #leaving: GracefulLeave;
   readonly #assignments: Assignments;
@@ -100,6 +102,7 @@ export class SwarmMachine {
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, answer, toolFieldsOf);
     this.runs = new Runs((run) => {
       this.#results.forget(run);
+      this.#overlaps.forget(run);
       this.#runStates.forget(run);
       this.#abortMonitor.forget(run);
       this.#weightController.forget(run);
@@ -108,6 +111,7 @@ export class SwarmMachine {
       this.#assignments.decisions.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
+    this.#overlaps = new Overlaps(this.runs);
     this.#runStates = new RunStates(this.runs);
     this.#restarts = new Restarts(this.#out, this.#membership, this.runs, inherited?.state ?? null);
     this.#publisher = new Publisher(startLeadMs, this.runs, this.#membership);
@@ -327,7 +331,12 @@ export class SwarmMachine {
     if (ofEngine.hasDied) this.#assignments.decisions.engineDied(run);
     const wasShort = this.#lateness.wasShortSince(this.#time.localMs(run.control.startAtMs ?? NEVER));
     const totals = wasShort ? { ...snapshot.totals, shortOfCpu: [this.self] } : snapshot.totals;
-    this.#phases.report(run, { ...snapshot, totals }, this.#problems.all, this.#nowMs);
+    this.#phases.report(
+      run,
+      this.#overlaps.addTo({ ...snapshot, totals }, run, this.#nowMs),
+      this.#problems.all,
+      this.#nowMs,
+    );
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;

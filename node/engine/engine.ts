@@ -2,7 +2,7 @@
 // steps run in threads of this process, each script runs in its own sandbox process, and a tool may supply an engine.
 
 import { createRequire } from "node:module";
-import { Budget } from "../budget/budget.ts";
+import { Budget, type Resource } from "../budget/budget.ts";
 import { ARRIVALS_LEAD_MS, IDLE_THREADS_MS, PROTOS_LEAD_MS } from "../budget/limits.ts";
 import { Machine } from "../budget/machine.ts";
 import type { OpenCounts } from "../budget/open-count.ts";
@@ -13,6 +13,7 @@ import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Pass } from "../plan/schedule/vu-passing.ts";
 import type { Plan } from "../plan/types.ts";
 import { SharedClock } from "../timing/clock.ts";
+import { Contention } from "./contention.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import type { Measured } from "./recording/report.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./resources.ts";
@@ -67,6 +68,7 @@ export class LoadEngine {
   readonly #machine = new Machine();
   readonly #budget: Budget;
   readonly #memory: MemoryWatch;
+  readonly #contention: Contention;
   readonly #flows: ThreadEngine;
   #scripts: ScriptEngine | null = null;
   /** The engines that tools provide, by `Plan.kind`. */
@@ -86,19 +88,22 @@ export class LoadEngine {
       ...options,
       onSnapshot: (snapshot) => {
         if (snapshot.done) this.#onDone(snapshot.run);
-        options.onSnapshot(snapshot);
+        options.onSnapshot(this.#contention.addTo(snapshot));
       },
     };
     const { workers, hasMesh = false } = options;
     const { memoryBytes, files } = this.#machine;
     const maxConnections = connectionsWithin(files, workers, hasMesh);
     this.#budget = Budget.allocate(workers, reserveBytesOf(memoryBytes, workers), maxConnections);
+    const holderOf = (resource: Resource): string | null =>
+      resource === "memory" ? this.#contention.holderOfMemory() : this.#contention.holderOfConnections();
     this.#flows = new ThreadEngine(
-      { ...this.#options, clock: this.#clock, budget: this.#budget, runsScripts: false, compile: checkPlan },
+      { ...this.#options, clock: this.#clock, budget: this.#budget, runsScripts: false, compile: checkPlan, holderOf },
       (pool) => new ThreadPool(pool, spawn),
     );
     const users = { flows: this.#flows, processEngines: () => this.#processEngines() };
-    this.#memory = new MemoryWatch(this.#machine, this.#budget, users);
+    this.#contention = new Contention(users, this.#budget, () => this.#clock.nowMs());
+    this.#memory = new MemoryWatch(this.#machine, this.#budget, { ...users, holder: () => holderOf("memory") });
   }
 
   /** Starts the threads before the first run. Resolves when all are ready, and rejects if one cannot be started. */
@@ -155,6 +160,7 @@ export class LoadEngine {
     const inputs = { ...known, setupData: setupData ?? known.setupData, hasSamples };
     const isNew = !this.#inputs.has(run);
     this.#inputs.set(run, inputs);
+    if (isNew) this.#contention.begin(run, assignment.startAtMs);
     const engine = this.#processEngineOf(plan);
     if (engine === null) this.#flows.assign(assignment, { inputs, isResumed: false });
     else engine.assign(assignment, inputs);

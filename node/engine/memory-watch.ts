@@ -17,6 +17,8 @@ const OTHERS_FIRST_MS = 500;
 export interface MemoryUsers {
   readonly flows: Pick<ThreadEngine, "freeMemory" | "replaceThreads" | "hasRuns">;
   processEngines(): readonly Pick<ProcessEngine, "usage" | "hasRuns" | "followMemory">[];
+  /** Returns the run that holds most of the memory, if there are several. */
+  holder(): string | null;
 }
 
 export class MemoryWatch {
@@ -50,8 +52,9 @@ export class MemoryWatch {
     this.#measuredAtMs = nowMs;
     if (budget.setFree(freeBytes)) flows.freeMemory();
 
-    const why = `the test filled the agent's ${Math.round(limitBytes / MIB)} MiB of memory`;
     const isRunningOut = freeBytes < 0 || (budget.isCritical() && freeBytes < LEAD_MS * fallBytesPerMs);
+    const holder = isRunningOut ? this.#users.holder() : null;
+    const why = `${holder === null ? "the test" : `run ${holder}`} filled the agent's ${Math.round(limitBytes / MIB)} MiB of memory`;
     for (const engine of engines) engine.followMemory({ freeBytes, limitBytes }, isRunningOut ? why : null);
     if (freeBytes >= 0) this.#sufficedAtMs = nowMs;
     else if (flows.hasRuns && (engines.length === 0 || nowMs - this.#sufficedAtMs > OTHERS_FIRST_MS))

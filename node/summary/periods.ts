@@ -7,6 +7,7 @@ import { clipped } from "./columns.ts";
 import { onOneLine } from "./failures.ts";
 import { counted, duration, firstNames, trim } from "./format.ts";
 import { nounOf } from "./metrics.ts";
+import { causeByOtherRun, otherRunText, tookText } from "./other-runs.ts";
 import { hasEnded } from "./state.ts";
 
 /** A text names this many endpoints or agents, and counts the others. */
@@ -38,6 +39,7 @@ const LABELS: Readonly<Record<Period["kind"], string>> = {
   overloaded: "overloaded",
   vu_limit: "no free VU",
   renewal: "renewal overdue",
+  overlap: "overlap",
 };
 
 const time = (seconds: number): string => duration(1000 * Math.round(seconds));
@@ -95,7 +97,7 @@ export function periodBrief(period: Period, summary: Summary): string {
 
 /** Adds to `periodBrief` how much was affected. */
 export function periodText(period: Period, summary: Summary): string {
-  const details = [...sizeOf(period, summary), ...missedOf(period)];
+  const details = [...sizeOf(period, summary), causeByOtherRun(period, summary) ?? [], ...missedOf(period)].flat();
   return periodBrief(period, summary) + (details.length === 0 ? "" : ` (${details.join("; ")})`);
 }
 
@@ -125,6 +127,8 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
       return `${agentsOf(period)} ${were} cut off from the swarm`;
     case "overloaded":
       return `the generator ${was} ${OVERLOAD_TEXTS.get(detail) ?? "overloaded"}`;
+    case "overlap":
+      return `${otherRunText(period)} ${period.names === undefined ? (isNow ? "have been" : "were") : was} active too`;
     case "vu_limit":
       return `the test ${was} out of free VUs`;
     case "renewal":
@@ -161,6 +165,11 @@ function sizeOf(period: Period, summary: Summary): string[] {
   if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
     return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
   if (kind === "renewal") return count === 0 ? [] : [`${requests} got ${errorText(period.detail, summary)}`];
+  if (kind === "overlap")
+    return [
+      ...(period.sameTarget ? ["on the same target"] : []),
+      ...(period.took ? [`it ${tookText(period.took)}`] : []),
+    ];
   if (names.length === 0) return [];
   if (kind === "no_answer" && total) return [`all requests of that time went to ${endpointsOf(period, summary)}`];
   return kind === "overloaded" ? [`on ${agentsOf(period)}`] : [];

@@ -2,10 +2,7 @@
 
 import type { Queued } from "../core/summary-type.ts";
 import { counted } from "./format.ts";
-
-export function runWithOwner(run: string, owner = ""): string {
-  return owner === "" ? run : `${run} of ${owner}`;
-}
+import { runWithOwner } from "./other-runs.ts";
 
 /** Returns a text such as "queued behind shop-1 of ann and 2 more runs". */
 export function queuedText({ runsAhead, behind }: Queued): string {

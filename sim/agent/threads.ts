@@ -120,6 +120,7 @@ export class Threads {
       at: () => null,
       monitorOf: (index) => this.all[index]!,
       openCounts: unused,
+      runMarkOf: unused,
     };
   }
 

@@ -86,7 +86,7 @@ export function drawHistory(kind: Kind, seed: number, without: ReadonlySet<numbe
   const random = new Random(seed ^ 0x415706);
   const agents = 2 + random.below(7);
   const apart = kind === "apart" ? 1 + random.below(4) : 0;
-  const skewMs = kind === "queue" ? random.pick([0, 200, 5000, 180_000]) : random.next() < 0.4 ? 200 : 0;
+  const skewMs = kind === "queue" ? random.pick([0, 200, 5000, 180_000, 180_000]) : random.next() < 0.4 ? 200 : 0;
   const actions = [...(kind === "queue" ? drawQueue(random) : drawRuns(random)), ...drawStopsAndQueries(random)];
   for (let i = random.below(7); i > 0; i--) actions.push(...drawFault(random.pick(FAULTS[kind]), random));
   if (kind === "apart") actions.push(timed({ kind: "merge" }, random));
@@ -116,9 +116,10 @@ function drawRuns(random: Random): Unnumbered[] {
 function drawQueue(random: Random): Unnumbered[] {
   let atMs = 0;
   return Array.from({ length: 2 + random.below(6) }, (_, i): Unnumbered[] => {
-    const on = random.pick(["any", "any", "any", "any", "any", "any", "any", "any", "newest", "leaver"] as const);
+    const on = random.pick(["any", "any", "any", "any", "any", "any", "any", "newest", "newest", "leaver"] as const);
     const publish = timed({ kind: "publish", drawn: drawQueuedPlan(`plan-${i}`, random), key: null, on }, random);
-    if (i === 0 || random.next() < 0.6) atMs = publish.atMs;
+    if (i > 0 && on === "newest") atMs += Math.round(random.between(400, 4000));
+    else if (i === 0 || random.next() < 0.6) atMs = publish.atMs;
     const join = on === "newest" ? [{ ...timed({ kind: "join" }, random), atMs }] : [];
     return [...join, { ...publish, atMs }];
   }).flat();

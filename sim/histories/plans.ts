@@ -12,7 +12,7 @@ export interface DrawnPlan {
   readonly planned: number;
   /** The maximum number of iterations that the plan starts in any second. */
   readonly perSecond: number;
-  /** How long an iteration takes, if that is longer than usual. */
+  /** Some iterations take this long. */
   readonly iterationMs?: number;
   /** This is set if no agent can prepare the run. */
   readonly lacksFiles?: true;

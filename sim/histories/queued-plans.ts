@@ -14,7 +14,7 @@ export function drawQueuedPlan(name: string, random: Random): DrawnPlan {
   const drawn = drawPlan(name, random, SIZE);
   const [scenario] = drawn.plan.scenarios;
   const isQueued = random.next() < 0.75;
-  const isLong = "curve" in scenario!.executor && random.next() < 0.4;
+  const isLong = "curve" in scenario!.executor && random.next() < 0.5;
   const plan: Plan = {
     ...drawn.plan,
     start: {
@@ -29,7 +29,7 @@ export function drawQueuedPlan(name: string, random: Random): DrawnPlan {
   return {
     ...drawn,
     plan,
-    ...(isLong && { iterationMs: Math.round(random.between(500, 6000)) }),
+    ...(isLong && { iterationMs: Math.round(random.between(2000, 9000)) }),
     ...(isQueued && random.next() < 0.1 && { lacksFiles: true }),
   };
 }

@@ -2,7 +2,6 @@
 
 import type { Reply } from "../../node/core/events.ts";
 import type { RunId, RunRecord } from "../../node/core/records.ts";
-import { isUnfinished } from "../../node/core/runs/run-record.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import type { Agent } from "../agent/agent.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
@@ -33,6 +32,8 @@ const AFTER_MS = 16_000;
  */
 const MIN_AGENTS = 3;
 const DRIFT_PPM = 50;
+/** Only a few iterations are long, so that one agent may still run one when all others have finished. */
+const LONG_FRACTION = 0.01;
 
 /** A period in which a fault was active, in milliseconds since the simulation began. */
 export interface Disturbance {
@@ -97,8 +98,11 @@ class HistoryRunner {
     const { kind, seed, skewMs, actions } = history;
     const plans = actions.flatMap(({ action }) => (action.kind === "publish" ? [action.drawn] : []));
     const drawnOf = (name: string): DrawnPlan | undefined => plans.find(({ plan }) => plan.name === name);
-    const iterationMs = (_: number, { name, scenarios }: Plan): number =>
-      drawnOf(name)?.iterationMs ?? usualMs(scenarios[0]!.executor);
+    const random = new Random(seed ^ 0x10a6);
+    const iterationMs = (_: number, { name, scenarios }: Plan): number => {
+      const longMs = drawnOf(name)?.iterationMs;
+      return longMs !== undefined && random.next() < LONG_FRACTION ? longMs : usualMs(scenarios[0]!.executor);
+    };
     this.#history = history;
     this.#shells = new Shells(seed, drawnOf);
     this.#world = new World(seed, {
@@ -166,9 +170,7 @@ class HistoryRunner {
     return this.#world.running().some(({ id, clock, engine }) => {
       const nowMs = clock.at(this.#world.elapsedMs) + engine.offsetMs;
       const { runs } = this.#world.agent(id);
-      const isDue = (run: RunRecord): boolean =>
-        run.control.startAtMs !== null || (run.spec.plan.start.queue === true && runs.isOurs(run));
-      return runs.all().some((run) => isDue(run) && isUnfinished(run, nowMs));
+      return runs.unfinished(nowMs).some(({ spec, control }) => control.startAtMs !== null || spec.plan.start.queue);
     });
   }
 

@@ -1,10 +1,11 @@
-// Checks that the queued runs of a history took turns. It judges by what the target received, and by the true times at
+// Checks that the queued runs of a history took turns, and that other runs know whom they met. It judges by what the target received, and by the true times at
 // which runs were published. All times are milliseconds since the simulation began.
 //
 // Nobody can wait for a run that they cannot know of. So the order of two runs is open if they were published at almost
 // the same moment, or if the earlier one was published during a fault or to an agent that had not joined yet. Two queued
 // runs of one swarm must not overlap even then.
 
+import type { Summary } from "../../node/core/summary-type.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
@@ -20,7 +21,15 @@ const RECOVERY_MS = 15_000;
 /** An agent that is told to leave has handed over its share and ended its iterations after this time. */
 const LEAVE_MS = 8000;
 
-export const TURN_CHECKS = { "takes turns": takesTurns, "starts once": startsOnce, "starts in time": startsInTime };
+/** An overlap must be in the timeline if it lasts this long, and must not if the runs are this far apart. */
+const OVERLAP_MS = 1500;
+
+export const TURN_CHECKS = {
+  "names overlaps": namesOverlaps,
+  "takes turns": takesTurns,
+  "starts once": startsOnce,
+  "starts in time": startsInTime,
+};
 
 /** The period in which the target heard from a run, from its setup to its teardown. It is empty if `fromMs` is Infinity. */
 interface Span {
@@ -51,8 +60,7 @@ function hasOpenPlace({ publishedMs, wasOnMember }: Run, execution: Execution): 
 }
 
 function isSurelyBefore(earlier: Run, later: Run, execution: Execution): boolean {
-  if (later.publishedMs < earlier.publishedMs + SAME_MOMENT_MS) return false;
-  return !hasOpenPlace(earlier, execution) && faultsIn(earlier.publishedMs, later.publishedMs, execution).length === 0;
+  return later.publishedMs >= earlier.publishedMs + SAME_MOMENT_MS && !hasOpenPlace(earlier, execution);
 }
 
 /** Returns the swarms that have taken a run. Agents that are cut off for long found a swarm of their own. */
@@ -60,12 +68,16 @@ function lineagesOf({ id }: Run, { world }: Execution): Set<string> {
   return new Set(world.agents.flatMap((one) => world.agent(one.id).runs.get(id)?.control.lineage ?? []));
 }
 
-/** Returns true if a run's swarm lost its majority for so long that the agents founded a new one. */
+/** Returns true if the agents have left a run's swarm: after it lost its majority, or when the run no longer held them. */
 export function isLostWithItsSwarm(run: Run, execution: Execution): boolean {
   const { world, disturbances } = execution;
   const lineages = lineagesOf(run, execution);
   const { lineage } = world.agent(world.living()[0]!).view();
-  return disturbances.length > 0 && lineages.size > 0 && !lineages.has(lineage);
+  return (
+    (disturbances.length > 0 || run.stopsMs.length > 0 || run.drawn.lacksFiles === true) &&
+    lineages.size > 0 &&
+    !lineages.has(lineage)
+  );
 }
 
 /** Returns true if agents that were cut off may have gone on with a run, unknown to the rest. */
@@ -83,7 +95,7 @@ function hasRival(attempt: Attempt, all: readonly Attempt[], run: Run): boolean 
   return run.stopsMs.length > 0 || all.some((one) => one !== attempt && one.phase === attempt.phase);
 }
 
-function takesTurns(run: Run, _: unknown, execution: Execution): string | null {
+function takesTurns(run: Run, _: Summary, execution: Execution): string | null {
   if (!isQueued(run)) return null;
   const own = spanOf(run, execution);
   const earlier = execution.runs.find((other) => {
@@ -97,8 +109,33 @@ function takesTurns(run: Run, _: unknown, execution: Execution): string | null {
   return `it began at ${own.fromMs} ms, but ${earlier.id} went on until ${spanOf(earlier, execution).untilMs} ms`;
 }
 
+/** Checks that the timeline of an undisturbed run names the runs whose load met its own, and none that was far from it. */
+function namesOverlaps(run: Run, { timeline = [] }: Summary, execution: Execution): string | null {
+  const { world, history, runs } = execution;
+  const load = world.target.spans.get(run.id);
+  if (load === undefined || history.apart > 0) return null;
+  const [fromMs, untilMs] = [load.firstMs - EPOCH_MS, load.lastMs - EPOCH_MS];
+  if (faultsIn(0, untilMs + OVERLAP_MS, execution).length > 0) return null;
+  const named = new Set(
+    timeline.flatMap(({ kind, sameTarget, names = [] }) => (kind === "overlap" && sameTarget ? names : [])),
+  );
+  // Iterations may outlast the planned load, which is all that a timeline covers.
+  const startMs = Math.min(...execution.shells.startsMs.get(run.id)!.values());
+  const endMs = Math.min(untilMs, startMs + durationMs(run.drawn.plan), ...run.stopsMs);
+  const wrong = runs.find((other) => {
+    if (other === run) return false;
+    const { firstMs = Infinity, lastMs = 0 } = world.target.spans.get(other.id) ?? {};
+    const sharedMs = Math.min(endMs, lastMs - EPOCH_MS) - Math.max(fromMs, firstMs - EPOCH_MS);
+    if (!named.has(other.id)) return sharedMs > OVERLAP_MS;
+    const span = spanOf(other, execution);
+    const areApart = span.fromMs > untilMs + OVERLAP_MS || span.untilMs < startMs - OVERLAP_MS;
+    return (isQueued(run) && isQueued(other)) || (areApart && span.fromMs !== Infinity);
+  });
+  return wrong === undefined ? null : `${wrong.id} is ${named.has(wrong.id) ? "wrongly" : "not"} named`;
+}
+
 /** A queued run that was not stopped starts in one swarm. It may be lost only with the majority of that swarm. */
-function startsOnce(run: Run, { state }: { readonly state: string }, execution: Execution): string | null {
+function startsOnce(run: Run, { state }: Summary, execution: Execution): string | null {
   if (!isQueued(run)) return null;
   const { id, drawn, publishedMs } = run;
   const { shells, arrivals, leavesMs } = execution;
@@ -133,7 +170,7 @@ function endedMs(run: Run, execution: Execution): number {
   return Math.max(spanOf(run, execution).untilMs, Number.isFinite(dueMs) ? dueMs : run.publishedMs);
 }
 
-function startsInTime(run: Run, _: unknown, execution: Execution): string | null {
+function startsInTime(run: Run, _: Summary, execution: Execution): string | null {
   const atMs = Math.min(beganMs(run, execution), ...run.stopsMs);
   if (!isQueued(run) || atMs === Number.POSITIVE_INFINITY) return null;
   const mayBeAhead = execution.runs.filter((other) => {

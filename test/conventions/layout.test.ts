@@ -88,7 +88,7 @@ const LAYERS: Record<string, string[]> = {
   "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
   "node/engine": [
     "engine.ts",
-    "memory-watch.ts sandbox",
+    "contention.ts memory-watch.ts sandbox",
     "child",
     "threads",
     "executors",

@@ -19,7 +19,7 @@ function setUp(t, hasChild, freeMiB = 200) {
     followMemory: (_, why) => why !== null && calls.push("end child"),
   };
   const freeBytes = t.mock.fn(() => (RESERVE_MIB + freeMiB) * MIB);
-  const users = { flows, processEngines: () => [child] };
+  const users = { flows, processEngines: () => [child], holder: () => null };
   const machine = { memoryBytes: 512 * MIB, freeBytes };
   new MemoryWatch(machine, Budget.allocate(1, RESERVE_MIB * MIB), users).measure();
   /** Sets the memory that is left beside the reserve, and returns what the next measurement causes. */

@@ -7,6 +7,7 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 import { hasTooFewVus } from "../../summary/judging/cost.ts";
+import { causeByOtherRun } from "../../summary/other-runs.ts";
 import { periodsOf } from "../../summary/periods.ts";
 
 /** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
@@ -43,12 +44,17 @@ export function shortfallOf(summary: Summary): string | null {
   if (emptyZone !== undefined) return `no agent is left in the zone ${emptyZone[0]}`;
   const cause = mostSeriousFirst(periodsOf(summary)).find(
     ({ side, missedIterations, atSeconds, seconds }) =>
-      (side !== "target" || missedIterations) && atSeconds + seconds + AFTERMATH_SECONDS >= points[0]!.t,
+      side !== "other_run" &&
+      (side !== "target" || missedIterations) &&
+      atSeconds + seconds + AFTERMATH_SECONDS >= points[0]!.t,
   );
   return cause === undefined ? whyAgentsAreSilent(summary) : causeText(cause, summary);
 }
 
-function causeText({ kind, side, detail, count = 1 }: Period, summary: Summary): string {
+function causeText(period: Period, summary: Summary): string {
+  const { kind, side, detail, count = 1 } = period;
+  const ofOtherRun = causeByOtherRun(period, summary);
+  if (ofOtherRun !== null) return ofOtherRun;
   // More VUs or agents would only leave more requests waiting.
   if (side === "target") return "requests wait for the target, so iterations are dropped";
   if (kind === "agent_lost") return `the share of ${counted(count, "lost agent")} was not sent`;

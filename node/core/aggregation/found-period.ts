@@ -39,8 +39,9 @@ export interface Span {
 }
 
 type Details = Pick<Period, "count" | "detail" | "otherDetails" | "share" | "slowMs" | "usualMs">;
+type OfOverlap = Pick<Period, "owner" | "sameTarget" | "took">;
 
-export interface Found extends Span, Details {
+export interface Found extends Span, Details, OfOverlap {
   readonly kind: Period["kind"];
   readonly names?: readonly string[];
   readonly isTotal?: boolean;
@@ -54,6 +55,7 @@ export interface Found extends Span, Details {
   missedIterations?: number;
   missedVuMs?: number;
   withoutVu?: number;
+  causedBy?: string;
 }
 
 export const lengthOf = ({ fromMs, untilMs }: Span): number => untilMs - fromMs;

@@ -8,6 +8,7 @@ import type { Outage, Period, Summary } from "../summary-type.ts";
 import { type Found, isMostlyIn, lengthOf, type TimelineInput } from "./found-period.ts";
 import { generatorPeriodsOf, isEvident } from "./generator-periods.ts";
 import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
+import { overlapPeriodsOf } from "./overlap-periods.ts";
 import { renewalPeriodsOf } from "./renewal-periods.ts";
 import { sum } from "./sums.ts";
 import { targetPeriodsOf } from "./target-periods.ts";
@@ -16,6 +17,8 @@ import { targetPeriodsOf } from "./target-periods.ts";
 const MAX_PERIODS = 50;
 const MAX_OUTAGES = 20;
 const MAX_NAMES = 10;
+/** Up to this many of the periods are overlaps. They are always kept, because they decide whether a run is a baseline. */
+const MAX_OVERLAPS = 20;
 
 /** If a run has missed no more than this part of its load, the moments in which it did are not worth telling. */
 const MIN_MISSED_FRACTION = 0.001;
@@ -36,6 +39,7 @@ const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
   overloaded: "generator",
   vu_limit: "test",
   renewal: "test",
+  overlap: "other_run",
 };
 
 /** `ownDelayMs` is the most that the generator may have added to a duration. */
@@ -46,6 +50,7 @@ export function timelineOf(
   const { renewals, ofTarget } = renewalPeriodsOf(input, targetPeriodsOf(input));
   const others = [...generatorPeriodsOf(input, ofTarget, renewals), ...renewals];
   addLostLoad([...ofTarget, ...others], input);
+  const overlaps = overlapPeriodsOf(input, others).map((one) => periodOf(one, input));
   const isOwnDelay = (one: Found): boolean =>
     one.kind === "slow" &&
     !one.missedIterations &&
@@ -59,8 +64,14 @@ export function timelineOf(
   ].map((one) => periodOf(one, input));
   // What is going on now must reach the live line, however little it has cost so far.
   const { now = [], past = [] } = Object.groupBy(mostSeriousFirst(all), ({ ongoing }) => (ongoing ? "now" : "past"));
-  const timeline = [...now, ...past].slice(0, MAX_PERIODS).sort((a, b) => a.atSeconds - b.atSeconds);
-  return { timeline, ...nonZero({ timelineOmitted: all.length - timeline.length }), ...outagesOf(timeline) };
+  const timeline = [...overlaps.slice(0, MAX_OVERLAPS), ...now, ...past]
+    .slice(0, MAX_PERIODS)
+    .sort((a, b) => a.atSeconds - b.atSeconds);
+  return {
+    timeline,
+    ...nonZero({ timelineOmitted: all.length + overlaps.length - timeline.length }),
+    ...outagesOf(timeline),
+  };
 }
 
 function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
@@ -87,6 +98,7 @@ function shareOf(one: Found, input: TimelineInput): number {
 
 function periodOf(one: Found, input: TimelineInput): Period {
   const { kind, fromMs, names = [], count, detail, otherDetails, slowMs, usualMs, isTotal, isOutage, isOngoing } = one;
+  const { owner, sameTarget, took, causedBy } = one;
   const seconds = (ms: number): number => Math.round(ms / 100) / 10;
   return {
     kind,
@@ -97,6 +109,10 @@ function periodOf(one: Found, input: TimelineInput): Period {
     ...(count !== undefined && { count }),
     ...(detail !== undefined && { detail }),
     ...(otherDetails !== undefined && { otherDetails }),
+    ...(owner !== undefined && { owner }),
+    ...(sameTarget && { sameTarget }),
+    ...(took !== undefined && { took }),
+    ...(causedBy !== undefined && { causedBy }),
     share: Math.round(1000 * (one.share ?? shareOf(one, input))) / 1000,
     ...(isTotal && { total: true }),
     ...(isOutage && { outage: true }),

@@ -85,6 +85,10 @@ export class ChildEngine implements ProcessEngine {
     return usage;
   }
 
+  usageByRun(): ReturnType<ProcessEngine["usageByRun"]> {
+    return new Map(this.#runs.entries().map(([id, run]) => [id, run.usage()]));
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#runs.values()].map((run) => run.close()));
   }

@@ -77,6 +77,10 @@ export class ScriptEngine implements ProcessEngine {
     return [...this.#sandboxes].reduce((sum, { process }) => added(sum, process.usage), this.#past);
   }
 
+  usageByRun(): Map<string, Usage> {
+    return new Map(this.#runs.entries().map(([id, run]) => [id, run.usage ?? NO_USAGE]));
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#runs.values()].map((run) => run.close()));
     await Promise.all([...this.#sandboxes].map(({ process }) => process.kill("the agent has closed it")));

@@ -95,6 +95,11 @@ export class ScriptRun {
       this.#host.listener.onReleasing?.(sandbox.catchUp(untilMs));
   }
 
+  /** Is undefined while the run has no sandbox. */
+  get usage(): EngineSandbox["process"]["usage"] | undefined {
+    return this.#sandbox?.process.usage;
+  }
+
   takePass(pass: Pass): void {
     this.#sandbox?.process.send({ kind: "pass", pass });
   }

@@ -16,6 +16,7 @@ import type { EvaluationSink } from "./evaluation.ts";
 import type { Waiter } from "./gate.ts";
 import { withCredentials } from "./observer.ts";
 import type { Operation } from "./operation.ts";
+import { workFor } from "./pulse.ts";
 import { Wait } from "./wait.ts";
 
 /** The callbacks that tell the sender of a request how it ended. None is called if the sender interrupted it. */
@@ -33,6 +34,8 @@ export interface Caller {
 export interface CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
+  /** The run's number for `workFor`. */
+  readonly mark: number;
   /** The target closed an idle connection without reading the request. */
   onUnread(caller: Caller, exchange: Exchange): void;
   /** This agent's allow-list refuses a target of the plan. */
@@ -190,6 +193,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   }
 
   matches(exchange: Exchange): boolean {
+    workFor(this.#owner.mark);
     return this.#operation!.evaluation.matches?.(exchange, this) ?? true;
   }
 
@@ -216,6 +220,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   onSettled(exchange: Exchange): void {
     if (!this.#isSent) return;
+    workFor(this.#owner.mark);
     this.#takeBack();
     this.#announce();
     const { error } = exchange;

@@ -10,7 +10,7 @@ import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import { type CallSeries, currentCall, MeasuredCall } from "./measured-call.ts";
 import type { Operation } from "./operation.ts";
-import { pulse } from "./pulse.ts";
+import { markOf, pulse } from "./pulse.ts";
 
 /** This tells why a request cannot or must not be sent. */
 export interface Unsendable {
@@ -29,6 +29,7 @@ export interface Unsendable {
 export class Session implements CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
+  readonly mark: number;
   readonly #scenarioKey: string;
   readonly #trustsLoopback: boolean;
   #calls: SessionCall[] = [];
@@ -49,6 +50,7 @@ export class Session implements CallOwner {
     this.#trustsLoopback = trustsLoopback;
     this.context = context;
     this.vu = vu;
+    this.mark = markOf(context.run);
     this.#scenarioKey = scenarioKeyOf(context);
     if (context.resources !== undefined) context.arena.series.conceal(concealedOf(context.resources));
   }

@@ -42,6 +42,7 @@ export interface ProcessEngine {
   followMemory(memory: AgentMemory, whyEnded: string | null): void;
   measure(): Measured[];
   usage(): Usage;
+  usageByRun(): Map<string, Pick<Usage, "cpuSeconds" | "residentBytes">>;
   /** Ends all processes. Each unfinished run gets a final report. */
   close(): Promise<void>;
 }

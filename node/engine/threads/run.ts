@@ -39,6 +39,7 @@ import { NO_INPUTS } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
 import { Gate } from "../session/gate.ts";
 import { Instances } from "../session/instances.ts";
+import { markOf } from "../session/pulse.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
 import type { EventLoop } from "./event-loop.ts";
@@ -75,6 +76,7 @@ interface Part {
 }
 
 export class RunLoad {
+  readonly mark: number;
   readonly #start: StartMessage;
   /** The plan, with the start of each scenario as it is known now. */
   #timed: Plan;
@@ -110,6 +112,7 @@ export class RunLoad {
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
   constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
     this.#start = start;
+    this.mark = markOf(start.run);
     this.#timed = withStarts(start.plan, start.starts);
     this.#predecessors = predecessorsIn(start.plan);
     const { scenarios } = start.plan;

@@ -2,6 +2,7 @@
 
 import type { Lease } from "../../plan/schedule/lease.ts";
 import type { SharedClock } from "../../timing/clock.ts";
+import { workFor } from "../session/pulse.ts";
 import type { Timers } from "./event-loop.ts";
 import type { ToWorker } from "./messages.ts";
 import type { RunLoad } from "./run.ts";
@@ -48,6 +49,7 @@ export class Scheduler {
     let nextMs = Number.POSITIVE_INFINITY;
     let preciseMs = Number.POSITIVE_INFINITY;
     for (const run of this.runs.values()) {
+      workFor(run.mark);
       if (run.turn(atMs, lease)) more = true;
       if (run.isFinished(atMs)) {
         host.finish(run);

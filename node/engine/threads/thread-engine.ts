@@ -1,6 +1,6 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
-import { type Budget, SHEDDING_TEXTS } from "../../budget/budget.ts";
+import { type Budget, type Resource, SHEDDING_TEXTS, sheddingForText } from "../../budget/budget.ts";
 import { FRESH_START_MS } from "../../budget/limits.ts";
 import type { OpenCounts } from "../../budget/open-count.ts";
 import { returnFreedMemory } from "../../common/own-memory.ts";
@@ -20,6 +20,7 @@ import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import type { RunInputs } from "../resources.ts";
+import { markOf } from "../session/pulse.ts";
 import { countCrash } from "./crash-report.ts";
 import { NODE_LOOP, type Timers } from "./event-loop.ts";
 import type { EngineListener } from "./listener.ts";
@@ -40,6 +41,8 @@ export interface ThreadEngineOptions extends EngineListener {
   readonly guard: GuardPolicy;
   /** If true, the threads run JavaScript tests instead of a plan's steps. Only a sandbox sets this. */
   readonly runsScripts: boolean;
+  /** Returns the run that holds most of a resource, if the agent has several. */
+  holderOf?(resource: Resource): string | null;
   /** Throws if the threads could not execute the plan. */
   compile?(plan: Plan): unknown;
 }
@@ -108,6 +111,8 @@ export class ThreadEngine {
   readonly #reportOffsetMs: number;
   /** Each thread has a queue of the `preload` calls that it has not answered yet. */
   readonly #preloading: readonly PromiseWithResolvers<number>[][];
+  /** The total busy time of each thread at the last `sampleThreads`. */
+  readonly #activeMs: number[] = [];
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until the agent has a lease from the swarm. */
@@ -142,7 +147,7 @@ export class ThreadEngine {
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve(message.vuBytes);
         else if (message.kind !== "ready") this.#noticed(message);
       },
-      onCrash: (index, why) => this.#crashed(index, why),
+      onCrash: (index, why, mark) => this.#crashed(index, why, this.#runWith(mark)),
       onReplaced: (index) => {
         for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run, false);
       },
@@ -254,6 +259,29 @@ export class ThreadEngine {
   /** Returns the current measurements of every run that is running or about to start. */
   measure(): Measured[] {
     return [...this.#runs.values()].map(({ assignment, report }) => report.measure(assignment));
+  }
+
+  inFlightByRun(): Map<string, number> {
+    const inFlightOf = ({ arena }: Part): number =>
+      arena.totals().scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
+    return new Map(
+      this.#runs.entries().map(([id, { parts }]) => [id, parts.reduce((sum, part) => sum + inFlightOf(part), 0)]),
+    );
+  }
+
+  /** Returns for how long each thread has been busy since the last call, with the run that it has last worked for. */
+  sampleThreads(): { run: string; busyMs: number }[] {
+    return Array.from({ length: this.#threads.count }, (_, index) => index).flatMap((index) => {
+      const activeMs = this.#threads.monitorOf(index)?.performance.eventLoopUtilization().active ?? 0;
+      const busyMs = Math.max(0, activeMs - (this.#activeMs[index] ?? activeMs));
+      this.#activeMs[index] = activeMs;
+      const run = this.#runWith(this.#threads.runMarkOf(index));
+      return run === undefined ? [] : [{ run, busyMs }];
+    });
+  }
+
+  #runWith(mark: number | null): string | undefined {
+    return this.#runs.keys().find((id) => markOf(id) === mark);
   }
 
   openCounts(): OpenCounts {
@@ -520,7 +548,7 @@ export class ThreadEngine {
    * Handles a crashed thread. Its counts are kept, and its replacement continues with the same counters from the first
    * scheduled iteration that was not handled.
    */
-  #crashed(index: number, why: string): void {
+  #crashed(index: number, why: string, culprit: string | undefined): void {
     for (const { reject } of this.#preloading[index]!.splice(0)) reject(new Error(why));
     const nowMs = this.#now();
     for (const run of this.#runs.values()) {
@@ -529,7 +557,14 @@ export class ThreadEngine {
       if (finished) continue;
       for (const counts of run.freeVus) new FreeVus(counts, index).set(0);
       const { plan } = run.assignment;
-      const line = countCrash(plan, arena, memory, why);
+      // The reason advises the author of the run that the thread was working for, and would mislead the others.
+      const isVictim = culprit !== undefined && culprit !== run.assignment.run;
+      const line = countCrash(
+        plan,
+        arena,
+        memory,
+        isVictim ? `run ${culprit} shared the thread, and made it hang or fail` : why,
+      );
       if (plan.hasCode) run.log.say(line);
       // `resumeAtMs` is the rounded time at which the next iteration is due. Subtract half a microsecond to undo the
       // rounding, which is safe because a thread's iterations are further apart than that. Cap the time at now, because
@@ -567,7 +602,10 @@ export class ThreadEngine {
     const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.monitorOf(index) }));
     run.report.diagnose(threads, atMs);
     for (const resource of this.#options.budget.takeReached())
-      for (const { log } of this.#runs.values()) log.warnOnce(SHEDDING_TEXTS[resource]);
+      for (const [id, { log }] of this.#runs) {
+        const holder = this.#options.holderOf?.(resource) ?? id;
+        log.warnOnce(holder === id ? SHEDDING_TEXTS[resource] : sheddingForText(resource, holder));
+      }
   }
 
   #finish(run: Run): void {

@@ -9,7 +9,7 @@ import type { MonitoredThread } from "../recording/diagnosis.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
 import { spawnThread, type SpawnWorker } from "./spawn.ts";
-import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
+import { PULSE_BYTES, RUN_MARK, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
 const RESPAWN_INTERVAL_MS = 1000;
@@ -30,6 +30,10 @@ interface Slot {
   readonly ready: PromiseWithResolvers<void>;
   /** Why the current thread is ending, if that is known. */
   failure: Error | null;
+  /** True if the current thread is ending for a reason that has nothing to do with what it was doing. */
+  isDismissed: boolean;
+  /** Holds the mark of the run that the current thread has last worked for (session/pulse.ts). */
+  runMark: Int32Array;
   /** The number of threads that have crashed in this slot. */
   crashes: number;
   isRetired: boolean;
@@ -41,8 +45,8 @@ export interface ThreadPoolOptions {
   readonly workers: number;
   readonly settings: Omit<WorkerSettings, "pulse" | "posted" | "connections" | "index">;
   onMessage(index: number, message: FromWorker): void;
-  /** Reports that a thread has exited, which has ended all of its connections and iterations. */
-  onCrash(index: number, why: string): void;
+  /** Reports that a thread has exited, which has ended all of its connections and iterations. `mark` is that of the run to blame. */
+  onCrash(index: number, why: string, mark: number | null): void;
   /** Reports that a replacement thread has been spawned. The new thread knows of no runs yet. */
   onReplaced(index: number): void;
   onError(error: Error): void;
@@ -98,6 +102,10 @@ export class ThreadPool {
     return this.#slots[index]?.worker ?? null;
   }
 
+  runMarkOf(index: number): number {
+    return this.#slots[index]?.runMark[0] ?? 0;
+  }
+
   monitorOf(index: number): MonitoredThread | null {
     return this.at(index);
   }
@@ -122,7 +130,10 @@ export class ThreadPool {
   }
 
   replaceAll(why: string): void {
-    for (const slot of this.#slots) end(slot, why);
+    for (const slot of this.#slots) {
+      slot.isDismissed ||= slot.failure === null;
+      end(slot, why);
+    }
   }
 
   /** Ends all threads, until `start` is called again. */
@@ -153,6 +164,8 @@ export class ThreadPool {
       respawn: null,
       ready: Promise.withResolvers(),
       failure: null,
+      isDismissed: false,
+      runMark: new Int32Array(1),
       crashes: 0,
       isRetired: false,
       connections: new OpenCount(),
@@ -172,6 +185,8 @@ export class ThreadPool {
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
     slot.failure = null;
+    slot.isDismissed = false;
+    slot.runMark = new Int32Array(pulse).subarray(RUN_MARK);
     const watched: Watched = {
       pulse,
       isUp: false,
@@ -199,7 +214,7 @@ export class ThreadPool {
     if (slot.isRetired) return;
     slot.worker = null;
     if (++slot.crashes >= MAX_STARTUP_CRASHES) slot.ready.reject(error);
-    this.#options.onCrash(slot.index, error.message);
+    this.#options.onCrash(slot.index, error.message, slot.isDismissed ? null : slot.runMark[0]!);
     const message = `load thread ${slot.index + 1} crashed and is replaced: ${error.message}`;
     const hint = "If this repeats, run the agent with fewer --workers or a smaller plan.";
     const waitMs = slot.spawnedAtMs + RESPAWN_INTERVAL_MS - monotonicMs();

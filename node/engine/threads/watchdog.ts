@@ -16,9 +16,10 @@ const MIN_CPU_PER_CHECK_MS = 600;
 /** A thread that uses no CPU gets this many extra checks. If it is still silent then, it is blocked and counts as hung. */
 const MAX_EXTRA_CHECKS = 55;
 
-/** A thread shares two Int32 values with the watchdog: a progress counter, and a flag that is 1 while it loads a script. */
-export const PULSE_BYTES = 8;
+/** A thread shares three Int32 values: a progress counter, a flag that is 1 while it loads a script, and its run's mark. */
+export const PULSE_BYTES = 12;
 export const IS_LOADING = 1;
+export const RUN_MARK = 2;
 
 /** A watched thread: its pulse counter, whether it has finished starting, and the callback for when it hangs. */
 export interface Watched {

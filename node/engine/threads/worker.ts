@@ -17,7 +17,7 @@ import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { NO_INPUTS, withSetupText } from "../resources.ts";
-import { beginLoading, endLoading, pulse, pulseInto } from "../session/pulse.ts";
+import { beginLoading, endLoading, markOf, pulse, pulseInto, workFor } from "../session/pulse.ts";
 import type { Runner } from "../session/runner.ts";
 import { Alarm } from "./alarm.ts";
 import { NODE_LOOP } from "./event-loop.ts";
@@ -30,7 +30,7 @@ import { Scheduler } from "./scheduler.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 import { loadRunners, runtimeOf } from "./tools.ts";
-import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
+import { IS_LOADING, PULSE_MS, RUN_MARK } from "./watchdog.ts";
 
 /** The files of finished runs are freed after the thread has had no run for this long. */
 const COLLECT_AFTER_MS = 500;
@@ -55,7 +55,7 @@ const clock = new SharedClock(clockBaseMs, memory);
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
 
 const pulses = new Int32Array(settings.pulse);
-pulseInto(pulses, pulses.subarray(IS_LOADING));
+pulseInto(pulses, pulses.subarray(IS_LOADING), pulses.subarray(RUN_MARK));
 setInterval(pulse, PULSE_MS).unref();
 
 const notify = (message: FromWorker): void => port.postMessage(message);
@@ -171,6 +171,7 @@ function freeMemory(): void {
 }
 
 function start(sent: StartMessage): void {
+  workFor(markOf(sent.run));
   const message = { ...sent, inputs: withSetupText(sent.inputs ?? NO_INPUTS) };
   // A script's files need no freeing, because its threads end with the sandbox.
   holdsFiles ||= !runsScripts && message.plan.files !== undefined;

@@ -25,6 +25,8 @@ export const PER_SECOND = {
   noLease: named("no_lease"),
   /** The renewal of the setup's result had failed or was late. */
   overdue: named("overdue"),
+  /** The seconds in which another run took most of a resource of an agent, by `takenKeyOf`. */
+  taken: named("taken"),
 } as const;
 
 /** This gauge spans the times at which the endpoint or agent `name` had the events of the tags `of` and `key`. */
@@ -75,14 +77,14 @@ export function keyOfWhere(metric: string, key: string, name: string): SeriesKey
 }
 
 /** Returns the series that count one event in each slot from `first` to `last`. */
-export function seriesOfSlots(metric: string, first: number, last: number): Series[] {
+export function seriesOfSlots(metric: string, first: number, last: number, key = ""): Series[] {
   const slots = Array.from({ length: last - first + 1 }, (_, i) => first + i);
   return [...Map.groupBy(slots, pageOf)].map(([page, own]) => {
     const values = own.map(valueOf);
     const sum = values.reduce((all, value) => all + value, 0);
     const buckets = own.map((slot) => [bucketOf(slot), 1] as const);
     const sketch = trendSketch(buckets, sum, values[0]!, values.at(-1)!);
-    return { ...keyOfPage(metric, "", page), value: { type: "trend", sketch } };
+    return { ...keyOfPage(metric, key, page), value: { type: "trend", sketch } };
   });
 }
 

@@ -7,6 +7,7 @@ import { METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { missingLoad } from "../judging/missing-load.ts";
 import { MIN_EXPLAINED_FRACTION } from "../judging/own-delay.ts";
 import { baseName, durationsOfRun, isTrend, trendOf } from "../metrics.ts";
+import { otherRunText } from "../other-runs.ts";
 import { endpointsOf, type NamedStep } from "../selection.ts";
 import { measuredSeconds, measuredIterations, hasOnlyWarmedUp } from "../warm-up.ts";
 import { ownDelayMs } from "./busy-machine.ts";
@@ -159,6 +160,8 @@ export function whySpoiled(summary: Summary): string | null {
   if (state !== "finished") return `did not finish (it is ${state})`;
   if (hasOnlyWarmedUp(summary)) return "ended within its warm-up";
   if (hasMeasuredNothing(summary)) return "has no requests";
+  const rival = summary.timeline?.find(({ sameTarget }) => sameTarget);
+  if (rival !== undefined) return `shared its target with ${otherRunText(rival)}`;
   if (generator.verdict === "bottleneck") return "had an overloaded generator";
   if (isMostlyOwnDelay(summary)) return INFLATED;
   if (summary.baseline?.busyMachine && !summary.accepted) return "shared a busy machine with its target";

@@ -3,6 +3,7 @@
 import { mostSeriousFirst } from "../../common/seriousness.ts";
 import type { Period, Summary } from "../../core/summary-type.ts";
 import { counted, percent } from "../format.ts";
+import { causeByOtherRun, QUEUE_ADVICE } from "../other-runs.ts";
 import { periodBrief, periodsOf, periodText } from "../periods.ts";
 import { errorCount } from "./counts.ts";
 import type { Reason } from "./reason.ts";
@@ -25,6 +26,7 @@ const WHY: Readonly<Record<Period["kind"], string>> = {
   overloaded: "agents were short of CPU or paused (give them more CPU)",
   vu_limit: "all VUs were busy",
   renewal: "the load waited for a new result of the setup before it resumed",
+  overlap: "another run was active",
 };
 
 const AT_LIMIT = "agents were at their limit of memory, file descriptors or iterations in flight (raise that limit)";
@@ -73,7 +75,11 @@ export function causesOf(
   missed: number,
   amountOf: (period: Period) => number,
 ): { because: string; unexplained: number } {
-  const whyOf = ({ kind, detail }: Period): string => (detail === "no_connection" ? AT_LIMIT : WHY[kind]);
+  const whyOf = (period: Period): string => {
+    const ofOtherRun = causeByOtherRun(period, summary);
+    if (ofOtherRun !== null) return `${ofOtherRun} (${QUEUE_ADVICE})`;
+    return period.detail === "no_connection" ? AT_LIMIT : WHY[period.kind];
+  };
   const all = [...Map.groupBy(periodsOf(summary), whyOf)]
     .map(([why, periods]) => ({ why, part: periods.reduce((sum, one) => sum + amountOf(one), 0) / missed }))
     .sort((a, b) => b.part - a.part);

@@ -2,6 +2,7 @@
 
 import { REASON } from "../../common/reasons.ts";
 import type { Failure, Summary } from "../../core/summary-type.ts";
+import { QUEUE_ADVICE, takerText } from "../other-runs.ts";
 import { sentence } from "../words.ts";
 import { isHeldUpByTarget } from "./happened.ts";
 
@@ -200,6 +201,8 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause, summary?: Summary): string | null {
+  const taker = kind === "generator" && summary !== undefined ? takerText(summary, "limit") : null;
+  if (taker !== null) return sentence(`${taker}, so ${QUEUE_ADVICE}`);
   if (kind === "generator" && summary !== undefined && isHeldUpByTarget(summary)) return HELD_UP;
   if (kind === "check" || kind === "iteration_failed" || kind === "test_fail") return null;
   // gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.

@@ -8,6 +8,7 @@ import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
 import { counted, duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
+import { shortageAdvice, takerText } from "../other-runs.ts";
 import { briefName, periodsOf } from "../periods.ts";
 import { attemptsOf, errorCount } from "./counts.ts";
 import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happened.ts";
@@ -44,10 +45,13 @@ function unsent(fraction: number, text: string, rest = ""): Reason[] {
 
 /** Describes load that agents gave up at a limit. */
 function shed(summary: Summary, fraction: number, text: string): Reason[] {
-  if (isHeldUpByTarget(summary))
+  const isOfOtherRun = takerText(summary, "limit") !== null;
+  if (isHeldUpByTarget(summary) && !isOfOtherRun)
     return unsent(fraction, `${text}; requests that were waiting for the target pushed them to that limit`);
   const brief = `agents were at a limit, so ${percent(fraction)} of the load was not sent`;
-  return [{ text: `${text}; raise that limit, or use more agents`, brief, fraction }];
+  return [
+    { text: `${text}; ${shortageAdvice(summary, "limit", "raise that limit, or use more agents")}`, brief, fraction },
+  ];
 }
 
 /** Ends the sentence `what` with the causes that the timeline has for `missed` iterations or VU-seconds of `all`. */
@@ -188,7 +192,11 @@ function missedIterations(summary: Summary): Reason[] {
     );
   const found = explained(summary, `${share} were dropped or lost`, [missed, scheduled], missedIn);
   const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
-  return [isMostlyLate ? { ...found, text: `${found.text}; ${LATE_LIMIT_ADVICE}` } : found];
+  return [
+    isMostlyLate && takerText(summary, "cpu") === null
+      ? { ...found, text: `${found.text}; ${LATE_LIMIT_ADVICE}` }
+      : found,
+  ];
 }
 
 function lostVuTime(summary: Summary): Reason[] {
@@ -227,7 +235,7 @@ function starvedVus(summary: Summary): Reason[] {
     ? []
     : because(
         "the generator was kept from running, so its VUs sent too little",
-        `${why}; raise its CPU limit, or stop other work on its machine`,
+        `${why}; ${shortageAdvice(summary, "cpu", "raise its CPU limit, or stop other work on its machine")}`,
       );
 }
 

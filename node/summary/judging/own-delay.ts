@@ -3,6 +3,7 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { MAX_PACING_ERROR_MS } from "../../metrics/self-diagnosis.ts";
 import { duration } from "../format.ts";
+import { QUEUE_ADVICE, shortageAdvice, takerText } from "../other-runs.ts";
 import { hasTooFewVus } from "./cost.ts";
 import { isHeldUpByTarget } from "./happened.ts";
 import type { Reason } from "./reason.ts";
@@ -66,7 +67,7 @@ export function generatorText(summary: Summary): string {
     ...(readDelay !== undefined || addedDelay?.["p(99)"] ? [`it added ${addedText(generator)}`] : []),
     ...(pauses === undefined ? [] : [`it was paused ${share(pauses.fraction)} of the time`]),
     ...(verdict !== "ok" && lateMs > 0 ? [`some iterations started behind schedule, by up to ${wholeMs(lateMs)}`] : []),
-    ...(needsCpu ? ["give the test more cores or agents"] : []),
+    ...(needsCpu ? [shortageAdvice(summary, "any", "give the test more cores or agents")] : []),
   ].join("; ");
 }
 
@@ -81,25 +82,27 @@ export function inflatedTimings(summary: Summary): string[] {
   if (readDelay.sparesDurations)
     return [
       `the generator was busy or paused while ${readDelay.requests} responses were arriving, which may have added ` +
-        `${addedText(generator)}; the durations are not inflated; for exact times, give the test more cores or agents`,
+        `${addedText(generator)}; the durations are not inflated; ${shortageAdvice(summary, "any", "for exact times, give the test more cores or agents")}`,
     ];
   const where = timing === "kernel" ? " in handshakes, uploads, large bodies or shared connections" : "";
   const more = hasTooFewVus(summary) ? "a higher maxVUs and more cores" : "more cores or agents";
+  const taker = takerText(summary, "any");
   // A script's streams and WebSockets are timed, but are no requests.
   const all = summary.requests.total;
   const share =
     readDelay.requests <= all ? `${readDelay.requests} of ${all} requests` : `${readDelay.requests} responses`;
   return [
     `the generator was busy or paused and held up ${share}${where}, which added ` +
-      `${addedText(generator)}; this is not the target's time, so give the test ${more}`,
+      `${addedText(generator)}; this is not the target's time${taker === null ? `, so give the test ${more}` : `; ${taker}, so ${QUEUE_ADVICE}`}`,
   ];
 }
 
-export function bursts({ generator: { pauses } }: Summary): string[] {
+export function bursts(summary: Summary): string[] {
+  const { pauses } = summary.generator;
   if (pauses === undefined) return [];
   return [
     `the generator was kept from running ${share(pauses.fraction)} of the time and for up to ${wholeMs(pauses.maxMs)} ` +
-      "at once, and then sent the overdue requests together; raise its CPU limit, or stop other work on its machine",
+      `at once, and then sent the overdue requests together; ${shortageAdvice(summary, "any", "raise its CPU limit, or stop other work on its machine")}`,
   ];
 }
 

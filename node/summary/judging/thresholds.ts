@@ -3,6 +3,7 @@
 import type { Histogram, Step, Summary, ThresholdResult } from "../../core/summary-type.ts";
 import { type Expression, readExpression } from "../../plan/syntax/thresholds.ts";
 import { baseName, measuredText } from "../metrics.ts";
+import { shortageAdvice } from "../other-runs.ts";
 import { briefName, endpointText, periodsOf } from "../periods.ts";
 import { isFailing } from "../state.ts";
 import { addedMs, inflation, MIN_EXPLAINED_FRACTION } from "./own-delay.ts";
@@ -69,8 +70,8 @@ export function ownDelay(summary: Summary): Reason[] {
   });
   if (explained.length === 0) return [];
   if (explained.some(({ metric }) => REQUEST_TIME.test(metric))) return [inflation(summary.generator)];
-  const text =
-    "the generator was overloaded, so the timings include its own delay; repeat the test with more CPU for it";
+  const advice = shortageAdvice(summary, "cpu", "repeat the test with more CPU for it");
+  const text = `the generator was overloaded, so the timings include its own delay; ${advice}`;
   return [{ text, brief: "the timings include the generator's own delay" }];
 }
 

@@ -6,6 +6,7 @@ import { NO_RESPONSE } from "../../metrics/results.ts";
 import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
+import { shortageAdvice } from "../other-runs.ts";
 import { measuredIterations, measuredPoints } from "../warm-up.ts";
 import { failedCalls, failedRequests } from "./causes.ts";
 import { attemptsOf } from "./counts.ts";
@@ -40,7 +41,10 @@ export function untested(summary: Summary): Reason[] {
   if (thrown > 0 && thrown >= measuredIterations(summary))
     return advised("every iteration ended with an exception", DEBUG);
   if (state === "finished" && wereVusSlowed(summary))
-    return advised("the generator was overloaded, so its VUs sent less than they should", "give it more CPU");
+    return advised(
+      "the generator was overloaded, so its VUs sent less than they should",
+      shortageAdvice(summary, "cpu", "give it more CPU"),
+    );
   // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
   // What a package sends outside `measure` is counted only if it is HTTP, so its connections have to stand for that.

@@ -9,6 +9,7 @@ import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../f
 import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { shortageAdvice } from "../other-runs.ts";
 import { periodsOf } from "../periods.ts";
 import { briefName } from "../periods.ts";
 import { hasEnded, isFailing } from "../state.ts";
@@ -205,11 +206,12 @@ export function unreadyAgents({ unready = [] }: Summary): string[] {
 /** A warning names this many agents, so that it stays short in a large swarm. */
 const MAX_NAMED = 10;
 
-export function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
+export function shortOfCpu(summary: Summary): string[] {
+  const { shortOfCpu: names = [] } = summary.agents;
   if (names.length === 0) return [];
   const who = `${names.length === 1 ? "agent" : "agents"} ${firstNames(names, MAX_NAMED)}`;
   return [
-    `${who} had to wait for a core, so the swarm would have been slower to replace a lost agent; give the agents more CPU`,
+    `${who} had to wait for a core, so the swarm would have been slower to replace a lost agent; ${shortageAdvice(summary, "cpu", "give the agents more CPU")}`,
   ];
 }
 

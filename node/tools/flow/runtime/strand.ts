@@ -2,6 +2,7 @@
 
 import type { Caller } from "../../../engine/session/call.ts";
 import type { Waiter } from "../../../engine/session/gate.ts";
+import { workFor } from "../../../engine/session/pulse.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import type { Cookies } from "../../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
@@ -58,6 +59,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   proceed(startMs: number): void {
     const shared = this.variables;
     const { instructions } = shared;
+    workFor(shared.session.mark);
     let nowMs = startMs;
     let rounds = 0;
     while (this.#next < this.#end && !shared.isStopping) {
