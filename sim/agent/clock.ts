@@ -7,8 +7,8 @@ export const EPOCH_MS = 1_700_000_000_000;
 const RESOLUTION_MS = 2 ** -12;
 
 /**
- * An agent reads the wall clock once, at startup, and uses the monotonic clock from then on. A wrong wall clock is
- * therefore a constant offset, and a later jump has no effect that would need simulating.
+ * An agent's local time starts as its wall clock, and is monotonic from then on. A wrong wall clock is therefore a
+ * constant offset. A later jump reaches the core as the input `wallClock`.
  */
 export class LocalClock {
   readonly skewMs: number;

@@ -143,8 +143,8 @@ export class World {
   }
 
   /** Starts an agent that dials randomly chosen running agents to join them. Returns the new agent's id. */
-  join(weight = 1): string {
-    return this.#start(0, weight).id;
+  join(weight = 1, skewMs?: number): string {
+    return this.#start(0, weight, undefined, skewMs).id;
   }
 
   /** Starts an agent with the state directory and in the zone of one that has crashed. Returns the new agent's id. */
@@ -315,13 +315,13 @@ export class World {
     return agent;
   }
 
-  #start(realm: number, weight = 1, dead?: Agent): Agent {
+  #start(realm: number, weight = 1, dead?: Agent, ownSkewMs?: number): Agent {
     const { make, fidelity, skewMs, driftPpm, users, zones } = this.#options;
     const index = this.agents.length;
     const state = dead?.stableState ?? null;
     const zone = dead?.zone ?? zones[index % zones.length]!;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
-    const clock = new LocalClock(this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
+    const clock = new LocalClock(ownSkewMs ?? this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
     const self = {
       id,
       name: id,
