@@ -38,6 +38,7 @@ import type { PhaseWait } from "./phase-wait.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { RefusalWarning } from "./refusal-warning.ts";
 import { Results } from "./results.ts";
+import { refusalOfRun } from "./run-check.ts";
 import { AgentMessages } from "./runs/messages.ts";
 import { SharedValues } from "./runs/shared-values.ts";
 import type { RunSupport } from "./runs/support.ts";
@@ -286,6 +287,7 @@ export class Agent {
         log: this.log,
         nowMs: () => this.#clock.nowMs(),
         released: (run) => this.#released(run),
+        refusalOf: (spec) => refusalOfRun(spec, this.#config),
         ownCodeFor: ownCodeOf(this.#config.planAtStart),
       });
       await this.#support.start();
@@ -379,6 +381,7 @@ export class Agent {
       weight,
       startLeadMs: startLeadMsOf(this.#config),
       startsCold: true,
+      checksRuns: this.#config.listen !== null,
       level: PROTOCOL_LEVEL,
       ...(this.#stateFile?.inherited && { inherited: this.#stateFile.inherited }),
     };

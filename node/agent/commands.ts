@@ -55,6 +55,15 @@ const SOLO_START_LEAD_MS = 20;
 /** The load threads get this long to receive the result of `setup`. A lower value could drop the first iteration. */
 const LEAD_AFTER_SETUP_MS = 400;
 
+/** The wire format refuses longer texts. No host name is that long. */
+const MAX_ORIGIN_LENGTH = 512;
+
+/** Leaves out the credentials and the path of a URL, which other agents do not need. */
+function originOf(url: string): string {
+  const { protocol, host } = new URL(url);
+  return `${protocol}//${host}`;
+}
+
 export function startLeadMsOf({ listen }: CheckedConfig): number {
   return listen === null ? SOLO_START_LEAD_MS : START_LEAD_MS;
 }
@@ -156,6 +165,7 @@ export class Commands {
       ),
       needsQuorum: true,
       level,
+      origins: [...new Set(origins.map(originOf))].filter((origin) => origin.length <= MAX_ORIGIN_LENGTH),
       ...(permit === null ? {} : { permit }),
     });
     if (reply.kind !== "published") return this.#refusalOf(reply, features);
@@ -171,6 +181,7 @@ export class Commands {
 
   /** Stops one run, or every run if `run` is "all". Throws RUN_UNKNOWN. */
   async stop(run: string, options: StopOptions = {}): Promise<Stopped> {
+    const unreadable = run === "all" ? this.#options.results.unreadableRuns() : [];
     const [ofRuns, pending] = await Promise.all([
       stopRuns(this.#shell, run, options, this.#clock.nowMs()),
       run === "all" ? this.#options.pending.stop(options) : null,
@@ -180,7 +191,15 @@ export class Commands {
       ...ofRuns[key],
       ...new Set(pending?.[key]).difference(new Set(ofRuns[key])),
     ];
-    return { ...ofRuns, stopped: both("stopped"), unreached: both("unreached") };
+    const stopped = both("stopped");
+    // Members of 0.9 stop no run by themselves, so one that only they can read goes on.
+    const mayGoOn = unreadable.some((one) => !stopped.includes(one.run));
+    const older = mayGoOn ? memberViews(this.#shell.machine).filter(({ outdated }) => outdated) : [];
+    return {
+      ...ofRuns,
+      stopped,
+      unreached: [...new Set([...both("unreached"), ...older.map(({ id, name }) => name || id)])],
+    };
   }
 
   /** The last stop of all runs that came while the plan of `--publish` had no run. */

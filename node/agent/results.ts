@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
+import type { UnreadableRun } from "../core/frame.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
@@ -20,7 +21,7 @@ import { type Logger } from "./log.ts";
 import type { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { queuedOf } from "./queue-view.ts";
 import { unexpected, unknownRun } from "./refusals.ts";
-import { latestFirst, type RunView, targetOf } from "./run-view.ts";
+import { latestFirst, leftOutOf, type RunView, targetOf } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import type { RunSupport } from "./runs/support.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
@@ -202,12 +203,18 @@ export class Results {
         factor: factorNow(run, now),
         ...ownerOf(run.control),
         ...this.queuedOf(run.spec.id),
+        ...leftOutOf(run, this.#shell.machine, now),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
       },
       run.spec.publishedAtMs,
     ]);
     return latestFirst(views);
+  }
+
+  /** Returns the runs that are missing from `runs()`, because this agent cannot read their plans. */
+  unreadableRuns(): UnreadableRun[] {
+    return this.#shell.machine.unreadable.own(this.#clock.nowMs());
   }
 
   /** Like `runs()`, but asks the members, so that a run whose iterations outlast its end is listed as running. */

@@ -1,6 +1,10 @@
 // Defines how a run appears in the list of GET /api/v1/runs, and the order of that list.
 
 import type { RunState } from "../core/events.ts";
+import type { SwarmMachine } from "../core/machine.ts";
+import type { RunRecord } from "../core/records.ts";
+import { neverReady } from "../core/runs/phase-record.ts";
+import { isActive } from "../core/runs/run-record.ts";
 import type { Queued, Summary } from "../core/summary-type.ts";
 import type { Outcome } from "../summary/judging/outcome.ts";
 
@@ -18,6 +22,8 @@ export interface RunView {
   readonly target?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */
   readonly otherSwarm?: true;
+  /** The names of the members that have no share of the active run, because they refuse it or are not ready. */
+  readonly leftOut?: readonly string[];
   /** The next six fields are set once the final summary is known. `p95` refers to the request duration in milliseconds. */
   readonly verdict?: Summary["verdict"];
   readonly outcome?: Outcome;
@@ -29,6 +35,16 @@ export interface RunView {
   readonly stored?: true;
   /** Set if the run exists only in the history on disk. It then has a summary and a plan, but no logs. */
   readonly archived?: true;
+}
+
+export function leftOutOf(run: RunRecord, machine: SwarmMachine, nowMs: number): Pick<RunView, "leftOut"> {
+  if (!isActive(run, nowMs) || !machine.runs.isOurs(run)) return {};
+  const absent = new Set(neverReady(run));
+  const leftOut = machine
+    .view()
+    .members.filter((id) => absent.has(id) || machine.levelOf(id) < (run.spec.level ?? 0))
+    .map((id) => machine.members.nameOf(id));
+  return leftOut.length === 0 ? {} : { leftOut };
 }
 
 export function targetOf([target]: readonly string[] = []): Pick<RunView, "target"> {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Reply } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { hasEnded, isEnding } from "../core/runs/run-record.ts";
+import { lostHolders } from "../core/runs/unstopped.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import type { Shell } from "./runtime/shell.ts";
 
@@ -71,10 +72,7 @@ export async function stopRuns(
     const older = members.filter(({ member }) => machine.levelOf(member.id) < PROTOCOL_LEVEL);
     const needsProof = older.length > 0 && options.isGraceful !== true && unreached.size === 0;
     if (needsProof && !(await endsInTime(confirmed, gather))) for (const { member } of older) unreached.add(member.id);
-    // With `onMinority: hold`, a member that the swarm has given up goes on sending if it is only cut off.
-    const { startAtMs } = record.control;
-    const holding = record.spec.plan.onMinority === "hold" ? machine.members.during(startAtMs ?? nowMs, nowMs) : [];
-    for (const { id, state } of holding) if (state === "lost") unreached.add(id);
+    for (const id of lostHolders(record, machine.members, nowMs)) unreached.add(id);
   };
   await Promise.all(checked.map(check));
   const nameOf = (id: MemberId): string => names.get(id) || machine.members.get(id)?.name || id;

@@ -27,27 +27,35 @@ export async function refusedTargets(
   guard: TargetGuard,
   zone: string,
 ): Promise<PlanDiagnostic[]> {
-  // Resolve names only if this agent's zone takes part in the run: a name may have other addresses in other zones.
-  const checksNames = plan.zones === undefined || plan.zones.some(({ name }) => name === zone);
-  const refusalsOf = async (targets: readonly string[]): Promise<string[]> => {
-    const all = targets.flatMap((target) => {
-      const [host, ...proxies] = dialledHostsOf({ ...plan, targets: [target] });
-      const isProxied = proxyAddressFor(plan, new URL(target)) !== null;
-      return [[host!, isProxied] as const, ...proxies.map((proxy) => [proxy, false] as const)];
-    });
-    // A script's plan lists no targets, but it may name a proxy, which must be checked too.
-    const ofProxy = dialledHostsOf({ ...plan, targets: [] }).map((proxy) => [proxy, false] as const);
-    const refusals = [...new Map([...all, ...ofProxy])].map(async ([host, isProxied]) => {
-      const isSettled = !checksNames || isIP(host) !== 0 || guard.listsName(host);
-      return isSettled ? guard.refusalOfHost(host)?.message : refusalOfName(host, isProxied, guard);
-    });
-    return (await Promise.all(refusals)).filter((message) => message !== undefined);
-  };
+  const refusalsOf = (targets: readonly string[]) => refusalsOfHosts(plan, targets, guard, zone);
   const ofScript = origins.length === 0 ? [] : await refusalsOf(origins);
   if (ofScript.length > 0)
     throw new LoadswarmError("TARGET_REFUSED", ofScript.join("; "), `Nothing was started; ${ADVICE}.`);
   const ofPlan = await refusalsOf(plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url]);
   return ofPlan.map((message) => ({ path: "target", line: 1, column: 1, message: `${message}; ${ADVICE}` }));
+}
+
+/** Returns a message for each host among `targets` and the plan's proxies that the guard refuses. */
+export async function refusalsOfHosts(
+  plan: Plan,
+  targets: readonly string[],
+  guard: TargetGuard,
+  zone: string,
+): Promise<string[]> {
+  // Resolve names only if this agent's zone takes part in the run: a name may have other addresses in other zones.
+  const checksNames = plan.zones === undefined || plan.zones.some(({ name }) => name === zone);
+  const all = targets.flatMap((target) => {
+    const [host, ...proxies] = dialledHostsOf({ ...plan, targets: [target] });
+    const isProxied = proxyAddressFor(plan, new URL(target)) !== null;
+    return [[host!, isProxied] as const, ...proxies.map((proxy) => [proxy, false] as const)];
+  });
+  // A script's plan lists no targets, but it may name a proxy, which must be checked too.
+  const ofProxy = dialledHostsOf({ ...plan, targets: [] }).map((proxy) => [proxy, false] as const);
+  const refusals = [...new Map([...all, ...ofProxy])].map(async ([host, isProxied]) => {
+    const isSettled = !checksNames || isIP(host) !== 0 || guard.listsName(host);
+    return isSettled ? guard.refusalOfHost(host)?.message : refusalOfName(host, isProxied, guard);
+  });
+  return (await Promise.all(refusals)).filter((message) => message !== undefined);
 }
 
 async function refusalOfName(host: string, isProxied: boolean, guard: TargetGuard): Promise<string | undefined> {

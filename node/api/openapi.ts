@@ -68,6 +68,7 @@ const LISTED_RUN = {
   factor: NUMBER,
   owner: { ...TEXT, description: "Who has published the run, if that is known" },
   target: { ...TEXT, description: "Its first target; that of a script is present once the run has ended" },
+  leftOut: { ...list(TEXT), description: "The members that refuse the active run, or are not ready for it" },
   verdict: { ...TEXT, description: "This field and the next five are present once the final summary is known" },
   outcome: shape("How the run went, in words", { text: TEXT, tone: TEXT }),
   durationSeconds: NUMBER,
@@ -115,6 +116,7 @@ const SWARM = shape("Information about the swarm", {
     type: "integer",
     description: "The active runs of another swarm, which is above 0 while the agents form two swarms",
   },
+  unreadableRuns: list(shape("A run whose plan this agent cannot read", { run: TEXT, reason: TEXT })),
   slowedBy: {
     type: "number",
     description: "The factor on all timeouts, which is above 1 while a shortage of CPU slows the swarm",

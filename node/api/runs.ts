@@ -121,6 +121,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         self: agent().member,
         quorum: agent().hasQuorum(),
         otherSwarmRuns: agent().otherSwarmRuns(),
+        unreadableRuns: agent().results.unreadableRuns(),
         slowedBy: agent().slowdown(),
         view: { members: members.length },
         members,

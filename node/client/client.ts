@@ -42,6 +42,8 @@ export interface MembersResponse {
   readonly quorum: boolean;
   readonly view: unknown;
   readonly members: readonly MemberView[];
+  /** The runs whose plans the agent that has responded cannot read. */
+  readonly unreadableRuns?: readonly { readonly run: string; readonly reason: string }[];
   /** The time zone of the agent that has responded. */
   readonly timeZone?: string;
 }

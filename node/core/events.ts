@@ -22,6 +22,7 @@ import type {
   Predecessor,
   RunId,
   RunRecord,
+  RunSpec,
 } from "./records.ts";
 import type { StableState } from "./stable-state.ts";
 import type { Summary } from "./summary-type.ts";
@@ -41,6 +42,8 @@ export interface SelfDescription {
   readonly startLeadMs: number;
   /** True if the load threads need time to start. The machine then emits `preload` effects and waits for `preloaded`. */
   readonly startsCold?: boolean;
+  /** True if the agent may refuse a run that another has accepted. The machine then emits `check` effects. */
+  readonly checksRuns?: boolean;
   /** The agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
   /** The state left by a process that was killed during a run. `predecessors` proves which dead agents this agent replaces. */
@@ -100,6 +103,7 @@ export type In =
       /** Who asks for this, in words. */
       readonly by?: string | undefined;
       readonly permit?: string;
+      readonly origins?: readonly string[];
       /** The plan needs agents of at least this protocol level. */
       readonly level?: number;
       /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
@@ -146,6 +150,8 @@ export type In =
   | VuEvent
   /** Answers a `prepare` effect. The refusal is null if this agent is ready, and otherwise says why it is not. */
   | { readonly kind: "prepared"; readonly run: RunId; readonly refusal: string | null }
+  /** Answers a `check` effect. The refusal is null if this agent may send the run's load, and otherwise says why not. */
+  | { readonly kind: "checked"; readonly run: RunId; readonly planHash: string; readonly refusal: string | null }
   /** Answers a `preload` effect. */
   | { readonly kind: "preloaded"; readonly run: RunId }
   /** Answers a `runPhase` effect. */
@@ -220,6 +226,8 @@ export type Effect =
    * `prepared`. Until this agent is ready, it gets neither an assignment nor a phase of the run.
    */
   | { readonly kind: "prepare"; readonly run: RunId; readonly plan: Plan }
+  /** The shell checks whether this agent may send the load of a run that needs no preparation, and answers with `checked`. */
+  | { readonly kind: "check"; readonly run: RunId; readonly spec: RunSpec }
   /** The shell starts the load threads, has them load the code of a plan if there is one, and answers with `preloaded`. */
   | { readonly kind: "preload"; readonly run: RunId; readonly plan: Plan | null }
   /** The shell runs setup, a renewal or teardown, ends it after `timeoutMs`, and answers with `phaseEnded`. */

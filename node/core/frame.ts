@@ -6,7 +6,7 @@ import type { VuLists } from "../plan/schedule/moving-vus.ts";
 import type { Range } from "../plan/schedule/pools.ts";
 import type { Stripe } from "../plan/schedule/stripe.ts";
 import type { Pass } from "../plan/schedule/vu-passing.ts";
-import type { LineageId, LogLine, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
+import type { LineageId, LogLine, MemberId, MemberRecord, RunControl, RunId, RunRecord } from "./records.ts";
 
 /**
  * A bitset holds positions in a view's sorted member list: position i is bit i % 32 of word i >> 5. It is never
@@ -271,6 +271,17 @@ export interface ForgottenRun {
   readonly endedMs: number;
 }
 
+export interface UnreadableRun {
+  readonly run: RunId;
+  readonly reason: string;
+}
+
+/** What an agent can tell of a run whose plan it cannot read. */
+export interface SkippedRun extends UnreadableRun {
+  readonly notAfterMs: number;
+  readonly control: RunControl;
+}
+
 export const HANDOVER_KINDS = ["transfer", "received", "backup", "stored", "request"] as const;
 
 /**
@@ -324,6 +335,10 @@ export interface Frame {
   readonly peerStatus?: PeerStatus;
   readonly members?: readonly MemberRecord[];
   readonly runs?: readonly RunRecord[];
+  /** The decoder puts a run here instead of into `runs` if it cannot read the plan. This list is never sent. */
+  readonly skipped?: readonly SkippedRun[];
+  /** The sender cannot read the plans of these runs. */
+  readonly unreadable?: readonly UnreadableRun[];
   /** Forgotten runs are sent only as part of the full state. */
   readonly forgotten?: readonly ForgottenRun[];
   /** The sender replicates its reports every second, so that the receiver can supply them if the sender crashes. */

@@ -16,6 +16,7 @@ import { Publisher } from "./control/publisher.ts";
 import { Queue } from "./control/queue.ts";
 import { QuorumGate } from "./control/quorum-gate.ts";
 import { ThreadStart } from "./control/thread-start.ts";
+import { UnreadableRuns } from "./control/unreadable-runs.ts";
 import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
@@ -56,6 +57,7 @@ export class SwarmMachine {
   readonly self: MemberId;
   readonly members: Members;
   readonly runs: Runs;
+  readonly unreadable: UnreadableRuns;
   /** Counts the frames in which a non-member sent data that only members may send. Newcomers do that briefly. */
   untrustedFrames = 0;
   readonly #out = new Outbox();
@@ -88,7 +90,15 @@ export class SwarmMachine {
   #hasHeardState = false;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables, toolFieldsOf?: ToolFields) {
-    const { startLeadMs, startsCold = false, level = 0, inherited, node = "", ...description } = self;
+    const {
+      startLeadMs,
+      startsCold = false,
+      checksRuns = false,
+      level = 0,
+      inherited,
+      node = "",
+      ...description
+    } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
     const incarnation = firstIncarnation(level);
@@ -100,25 +110,20 @@ export class SwarmMachine {
     const answer = (run: RunId, question?: Question): boolean => this.#answer(run, question);
     const roundTripMs = (): number => this.#roundTripMs;
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, answer, toolFieldsOf);
-    this.runs = new Runs((run) => {
-      this.#results.forget(run);
-      this.#overlaps.forget(run);
-      this.#runStates.forget(run);
-      this.#abortMonitor.forget(run);
-      this.#weightController.forget(run);
-      this.#phases.forget(run);
-      this.#threadStart.forget(run);
-      this.#assignments.decisions.forget(run);
-    }, this.#out.dropped);
+    this.runs = new Runs((run) => this.#forget(run), this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#overlaps = new Overlaps(this.runs);
     this.#runStates = new RunStates(this.runs);
     this.#restarts = new Restarts(this.#out, this.#membership, this.runs, inherited?.state ?? null);
     this.#publisher = new Publisher(startLeadMs, this.runs, this.#membership);
     this.#quorumGate = new QuorumGate(this.#membership, this.#results, startsCold);
-    const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
     const parts = { out: this.#out, runs: this.runs, membership: this.#membership, results: this.#results };
-    this.#threadStart = new ThreadStart({ ...parts, startsCold, isPrepared });
+    this.#threadStart = new ThreadStart({
+      ...parts,
+      startsCold,
+      isPrepared: (run) => this.#phases.isPrepared(run),
+      admissionOf: (run) => this.#phases.admissions.of(run),
+    });
     this.#abortMonitor = new AbortMonitor(this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
@@ -126,11 +131,13 @@ export class SwarmMachine {
       this.#phases.segmentsOf(run, this.#nowMs),
     );
     this.#queue = new Queue({ ...parts, assignments: this.#assignments });
+    this.unreadable = new UnreadableRuns({ ...parts, change: (run, nowMs) => this.#assignments.change(run, nowMs) });
     this.#phases = new Phases({
       ...parts,
       self: self.id,
       node,
       startLeadMs,
+      checksRuns,
       amend: (run, change) => this.#assignments.announce([this.#publisher.amend(run, change, this.#nowMs)]),
       reassign: () => this.#assignments.assignAll(this.#nowMs),
       isMoving: (run, scenario) => this.#assignments.handovers.isMoving(run, scenario),
@@ -223,6 +230,17 @@ export class SwarmMachine {
     return this.#phases.isInPhase();
   }
 
+  #forget(run: RunId): void {
+    this.#results.forget(run);
+    this.#overlaps.forget(run);
+    this.#runStates.forget(run);
+    this.#abortMonitor.forget(run);
+    this.#weightController.forget(run);
+    this.#phases.forget(run);
+    this.#threadStart.forget(run);
+    this.#assignments.decisions.forget(run);
+  }
+
   // --- Inputs ---
 
   #dispatch(input: In, localMs: number): Heard {
@@ -267,6 +285,11 @@ export class SwarmMachine {
       case "scenariosEnded":
         this.#phases.handle(input, this.#nowMs);
         return input.kind === "log" ? "routine" : "needsWork";
+      case "checked":
+        if (this.runs.get(input.run) === undefined) return "routine";
+        this.#phases.admissions.checked(input.run, input.planHash, input.refusal);
+        this.#assignments.reassign(input.run);
+        return "needsWork";
       case "preloaded":
         this.#threadStart.preloaded(input.run);
         return "routine";
@@ -312,7 +335,7 @@ export class SwarmMachine {
     const stays = !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs));
     const published = this.#publisher.publish(input, this.#nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) {
-      this.#phases.published(published.run.spec.id, input.leadMs ?? 0);
+      this.#phases.published(published.run, input.leadMs ?? 0);
       this.#assignments.announce([this.#withAction(published.run, "started", input.by)]);
     }
     this.#out.reply(input.token, published);
@@ -380,6 +403,7 @@ export class SwarmMachine {
     if (peer === undefined && frame.peerStatus?.lineage === this.#membership.agreement.lineage.id)
       this.#membership.hear(frame, from, this.#nowMs);
     this.#assignments.take(frame, from, this.#nowMs);
+    this.unreadable.hear(frame, from, this.#nowMs);
     this.#phases.hear(frame, from, this.#nowMs);
     this.#assignments.passes.hear(frame, from);
     const handover = this.#assignments.handovers.hear(frame, from, this.#nowMs);
@@ -387,7 +411,7 @@ export class SwarmMachine {
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
     const receipts = this.#assignments.decisions.hear(frame, from, this.#nowMs);
     const isRoutine = handover === "routine" && results === "routine" && receipts === "routine";
-    return isRoutine && frame.runs === undefined ? "routine" : "needsWork";
+    return isRoutine && (frame.runs ?? frame.unreadable) === undefined ? "routine" : "needsWork";
   }
 
   /**

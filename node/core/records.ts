@@ -60,6 +60,10 @@ export interface RunSpec {
   readonly permit?: string;
   /** Only agents of at least this protocol level take part. */
   readonly level?: number;
+  /** The origins that a script is known to send requests to, so that every agent can check its allow-list beforehand. */
+  readonly origins?: readonly string[];
+  /** Why this agent does not accept the permit. Each agent finds that out for itself (wire/codec.ts), so it is never sent. */
+  readonly refusal?: string;
 }
 
 /** The mutable part of a run. `mergeControl` combines two versions, and a stop survives every merge. */
@@ -97,6 +101,8 @@ export interface RunControl {
   readonly starts?: readonly ScenarioStart[];
   /** Periods in which unready members are left out of the run, sorted by member. Omitted if there are none. */
   readonly absences?: readonly Absence[];
+  /** The agents that cannot read the plan, sorted by member. Omitted if there are none. */
+  readonly unreadable?: readonly { readonly member: MemberId; readonly reason: string }[];
   /** Changes that the members must acknowledge, sorted by time. Omitted if there are none. */
   readonly decisions?: readonly Decision[];
   /** Who has started, stopped or scaled the run. Omitted if nobody is known. */

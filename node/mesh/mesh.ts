@@ -39,7 +39,7 @@ export interface MeshOptions {
   readonly joinNames: readonly HostPort[];
   readonly swarmKey: Uint8Array | null;
   readonly log: Logger;
-  /** Runs that none of these operators permits are neither accepted nor forwarded. If absent, all runs are accepted. */
+  /** Runs that none of these operators permits are marked as refused. If absent, all runs are accepted. */
   readonly operators?: Operators;
 }
 

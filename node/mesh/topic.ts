@@ -69,7 +69,7 @@ export function listenToTopic(
     try {
       const refused = operators?.refused;
       events.frame(decodeRuns(data, operators));
-      // A refused run is not forwarded. Its sender is not penalised, because it may not have operators configured yet.
+      // A refused run is forwarded only over the links. Its sender is not penalised, because it may not have operators configured yet.
       return operators?.refused === refused ? TopicValidatorResult.Accept : TopicValidatorResult.Ignore;
     } catch (cause) {
       events.malformed(peer, data.length, cause);
@@ -85,7 +85,8 @@ export function listenToTopic(
 /** Decodes a gossip message and rejects it unless it contains only runs, since nothing else needs to reach all agents. */
 function decodeRuns(bytes: Uint8Array, operators: Operators | null): Frame {
   const refused = operators?.refused;
-  const frame = decodeFrame(bytes, null, operators);
+  // Skipped runs are answered when they come over a link.
+  const { skipped: _skipped, ...frame } = decodeFrame(bytes, null, operators);
   const isRefused = operators?.refused !== refused && Object.keys(frame).length === 0;
   if (!isRefused && Object.keys(frame).join() !== "runs")
     throw invalid("a gossip message must contain runs and nothing else");

@@ -18,6 +18,7 @@ import {
 } from "../core/limits.ts";
 import { MAX_ACTIONS } from "../core/runs/actions.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
+import { MAX_UNREADABLE } from "../core/runs/unreadable-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { MAX_SLOWEST } from "../metrics/series/traces.ts";
@@ -62,6 +63,9 @@ export const MAX_NUMBERS = 4_000_000;
 export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.members": MEMBERS_KEPT,
   "Frame.runs": 200,
+  "Frame.unreadable": 1,
+  "Run.origins": PLAN_LIMITS.targets,
+  "Control.unreadable": MAX_UNREADABLE,
   "Frame.forgotten": FORGOTTEN_KEPT,
   "Scaling.factors": MAX_FACTORS,
   "Ramp.scenarios": MAX_RAMPED_SCENARIOS,

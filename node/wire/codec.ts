@@ -2,7 +2,6 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
-import type { RunRecord } from "../core/records.ts";
 import { count, invalid, type Loose, message, messages } from "./check.ts";
 import { receiptFromWire, receiptToWire } from "./decisions.ts";
 import { claimFromWire, claimToWire, handoverFromWire, handoverToWire, passFromWire, passToWire } from "./handover.ts";
@@ -11,7 +10,15 @@ import type { Operators } from "./permit.ts";
 import { logsFromWire, logsToWire } from "./phases.ts";
 import { queryResponseFromWire, queryResponseToWire, queryFromWire, queryToWire } from "./queries.ts";
 import { reportFromWire, reportToWire } from "./reports.ts";
-import { forgottenFromWire, runFromWire, runToWire, UnknownPlan } from "./runs.ts";
+import {
+  forgottenFromWire,
+  NewerPlan,
+  runFromWire,
+  runToWire,
+  skippedFromWire,
+  UnknownPlan,
+  unreadableFromWire,
+} from "./runs.ts";
 import { readFrame, writeFrame } from "./schema.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 import type { Authority } from "./signing.ts";
@@ -50,6 +57,7 @@ const DECODERS = Object.entries({
   commits: commitFromWire,
   chain: chainFromWire,
   forgotten: forgottenFromWire,
+  unreadable: unreadableFromWire,
   reports: reportFromWire,
   query: queryFromWire,
   queryResponse: queryResponseFromWire,
@@ -73,6 +81,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     members: frame.members?.flatMap((member) => memberToWire(member, authority)),
     runs: frame.runs?.map(runToWire),
     forgotten: frame.forgotten,
+    unreadable: frame.unreadable?.map(({ run, reason }) => ({ id: run, reason })),
     reports: frame.reports?.map(reportToWire),
     query: frame.query && queryToWire(frame.query),
     queryResponse: frame.queryResponse && queryResponseToWire(frame.queryResponse),
@@ -92,13 +101,13 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     echo: frame.echo,
     commits: frame.commits?.map((commit) => commitToWire(commit, base)),
     chain: frame.chain && chainToWire(frame.chain, base),
-  } satisfies Record<keyof Frame, unknown>);
+  } satisfies Record<Exclude<keyof Frame, "skipped">, unknown>);
 }
 
 /**
  * Decodes and validates a frame. Any invalid input throws WIRE_INVALID. Fields that are empty or false are omitted.
  * With `authority`, member records without their member's signature are dropped and counted. With `operators`, runs
- * without a valid permit, or whose plan this version cannot parse, are dropped and counted.
+ * without a valid permit get a `refusal`, and those whose plan this version cannot parse are skipped. Both are counted.
  */
 export function decodeFrame(
   bytes: Uint8Array,
@@ -130,8 +139,7 @@ export function* decodeInSlices(
   const peerStatus = message(wire, "peerStatus");
   if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
   addParts(frame, wire, baseOf(frame.peerStatus));
-  const runs = messages(wire, "runs").flatMap((run) => runFor(run, operators));
-  if (runs.length > 0) frame.runs = runs;
+  for (const run of messages(wire, "runs")) addRun(frame, run, operators);
   if (wire["hello"] === true) frame.hello = true;
   if (wire["pull"] === true) frame.pull = true;
   if (wire["goodbye"] === true) frame.goodbye = true;
@@ -149,17 +157,15 @@ function addParts(frame: Record<string, unknown>, wire: Loose, base: number): vo
   }
 }
 
-/** Decodes a run into a list of one, or returns an empty list if this agent may not run it. */
-function runFor(wire: Loose, operators: Operators | null): RunRecord[] {
+function addRun(frame: Draft, wire: Loose, operators: Operators | null): void {
   try {
     const run = runFromWire(wire);
-    if (operators === null) return [run];
-    return operators.permits(run.spec) ? [operators.withPermitted(run)] : [];
+    frame.runs = [...(frame.runs ?? []), operators?.checked(run) ?? run];
   } catch (cause) {
     if (operators === null || !(cause instanceof UnknownPlan)) throw cause;
     // The plan probably comes from an agent of another version. Drop only the run, because the membership protocol
     // needs the rest of the frame.
     operators.refuse(String(wire["id"]), cause.message);
-    return [];
+    if (!(cause instanceof NewerPlan)) frame.skipped = [...(frame.skipped ?? []), skippedFromWire(wire, cause)];
   }
 }

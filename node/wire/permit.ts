@@ -153,12 +153,13 @@ export class Operators {
     return { spec: run.spec, control: withScaling(run.control, undefined) };
   }
 
-  /** Returns true if a run received from a peer is permitted. A refusal is counted and reported. */
-  permits(spec: RunSpec): boolean {
+  /** Returns a peer's run as this agent may keep it. If it is not permitted, it has a `refusal`, which is also reported. */
+  checked(run: RunRecord): RunRecord {
+    const { spec, control } = run;
     const why = this.refusalOf(spec);
-    if (why === null || (spec.permit === undefined && this.#own?.codeFor?.(spec))) return true;
+    if (why === null || (spec.permit === undefined && this.#own?.codeFor?.(spec))) return this.withPermitted(run);
     this.refuse(spec.id, why);
-    return false;
+    return { spec: { ...spec, refusal: `it runs only what its operators have signed, and ${why}` }, control };
   }
 
   /** Counts a refused run from a peer, and reports the reason once per run. */

@@ -1,8 +1,9 @@
 // Converts run records to and from their wire form. Every received plan is parsed and validated again.
 
 import { LoadswarmError } from "../common/errors.ts";
-import type { ForgottenRun } from "../core/frame.ts";
+import type { ForgottenRun, SkippedRun, UnreadableRun } from "../core/frame.ts";
 import { ACTION_KINDS, type RunControl, type RunRecord, type RunSpec } from "../core/records.ts";
+import { MAX_UNREADABLE_REASON_LENGTH } from "../core/runs/unreadable-record.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { areRampsBounded, MAX_FACTOR, type Ramp, SPAWN_RATES, whyNotScaled } from "../plan/schedule/scaling.ts";
@@ -20,6 +21,7 @@ import {
   number,
   required,
   text,
+  texts,
   timeMs,
 } from "./check.ts";
 import { decisionFromWire, decisionToWire } from "./decisions.ts";
@@ -46,19 +48,24 @@ function documentFromWire(wire: Loose): Pick<RunSpec, "document" | "planHash" | 
   const key = LEVEL_KEY.exec(sent);
   if (key === null) return { document: sent, planHash: hash };
   const level = Number(key[1]);
-  if (level > PROTOCOL_LEVEL) throw new UnknownPlan(`a plan needs agents of protocol level ${level}`);
+  if (level > PROTOCOL_LEVEL) throw new NewerPlan(`a plan needs agents of protocol level ${level}`);
   const document = `{${sent.slice(key[0].length)}`;
   return { document, planHash: planHash(document), level };
 }
 
 export function runToWire({ spec, control }: RunRecord): Loose {
-  const { plan: _parsed, level, ...sent } = spec;
+  const { plan: _parsed, refusal: _own, level, ...sent } = spec;
   const document = withLevel(spec.document, level);
   const marked = level === undefined ? {} : { document, planHash: planHash(document) };
   const stopReason = STOP_REASONS.indexOf(control.stopReason);
   const decisions = control.decisions?.map(decisionToWire);
   const actions = control.actions?.map((one) => ({ ...one, kind: ACTION_KINDS.indexOf(one.kind) }));
-  return { ...sent, ...marked, control: { ...control, stopReason, decisions, actions, ...phasesToWire(control) } };
+  const unreadable = control.unreadable?.map(({ member, reason }) => ({ id: member, reason }));
+  return {
+    ...sent,
+    ...marked,
+    control: { ...control, stopReason, decisions, actions, unreadable, ...phasesToWire(control) },
+  };
 }
 
 /** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
@@ -68,11 +75,29 @@ export class UnknownPlan extends LoadswarmError {
   }
 }
 
+/** Thrown for a plan that says that it needs a newer agent. The others know that, and give this agent no share. */
+export class NewerPlan extends UnknownPlan {}
+
+export function skippedFromWire(wire: Loose, { message: why }: UnknownPlan): SkippedRun {
+  return {
+    run: identifier(wire, "id"),
+    reason: `it cannot read the run: ${why}`.slice(0, MAX_UNREADABLE_REASON_LENGTH),
+    notAfterMs: timeMs(wire, "notAfterMs"),
+    control: controlFromWire(required(wire, "control")),
+  };
+}
+
+export function unreadableFromWire(wire: Loose): UnreadableRun {
+  return { run: identifier(wire, "id"), reason: text(wire, "reason", MAX_UNREADABLE_REASON_LENGTH) };
+}
+
 export function runFromWire(wire: Loose): RunRecord {
   const control = controlFromWire(required(wire, "control"));
   const received = documentFromWire(wire);
   const plan = planAtLevel(planOf(received.document, received.planHash), received.level);
   const permit = text(wire, "permit");
+  const origins = texts(wire, "origins");
+  if (!origins.every((origin) => URL.parse(origin)?.hostname)) throw invalid("an origin of a run is not a URL");
   if (
     control.starts?.some(({ scenario, startTimeMs }) => startTimeMs > (plan.scenarios[scenario]?.after?.latestMs ?? -1))
   )
@@ -92,6 +117,7 @@ export function runFromWire(wire: Loose): RunRecord {
       publishedAtMs: timeMs(wire, "publishedAtMs"),
       notAfterMs: timeMs(wire, "notAfterMs"),
       ...(permit === "" ? {} : { permit }),
+      ...(origins.length > 0 && { origins }),
     },
     control,
   };
@@ -111,6 +137,9 @@ function controlFromWire(wire: Loose): RunControl {
     by: identifier(one, "by"),
     atMs: timeMs(one, "atMs"),
   }));
+  const unreadable = messages(wire, "unreadable")
+    .map(unreadableFromWire)
+    .map(({ run: member, reason }) => ({ member, reason }));
   return {
     sequence: count(wire, "sequence"),
     author: identifier(wire, "author"),
@@ -124,6 +153,7 @@ function controlFromWire(wire: Loose): RunControl {
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),
     ...(decisions.length > 0 && { decisions }),
     ...(actions.length > 0 && { actions }),
+    ...(unreadable.length > 0 && { unreadable }),
     ...phasesFromWire(wire, stopReason === "aborted"),
   };
 }

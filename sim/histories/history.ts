@@ -10,8 +10,9 @@ import { drawQueuedPlan } from "./queued-plans.ts";
  * In `calm` histories agents only join and leave. `crash` adds crashes, `cut` adds partitions and stalls, and in
  * `apart` two swarms meet. In `restart` histories, most agents may be killed at once and keep their state directory.
  * In `queue` histories, most runs wait for their turn, clocks may be minutes off, and any fault may happen.
+ * In `refuse` histories, some agents refuse some plans, and more stops are for all runs.
  */
-export const KINDS = ["calm", "crash", "cut", "apart", "restart", "queue"] as const;
+export const KINDS = ["calm", "crash", "cut", "apart", "restart", "queue", "refuse"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export type Action =
@@ -78,6 +79,7 @@ const FAULTS: { readonly [K in Kind]: readonly Fault[] } = {
   cut: ["join", "join", "leave", "crash", "restart", "partition", "partition", "pause", "slow"],
   apart: ["join", "join", "leave", "partition"],
   restart: ["join", "leave", "resume", "resume", "resume", "partition", "pause"],
+  refuse: ["join", "join", "join", "join", "leave", "leave", "crash", "partition", "pause"],
   queue: ["join", "join", "join", "leave", "crash", "restart", "resume", "unplug", "partition", "partition", "pause"],
 };
 
@@ -87,8 +89,9 @@ export function drawHistory(kind: Kind, seed: number, without: ReadonlySet<numbe
   const agents = 2 + random.below(7);
   const apart = kind === "apart" ? 1 + random.below(4) : 0;
   const skewMs = kind === "queue" ? random.pick([0, 200, 5000, 180_000, 180_000]) : random.next() < 0.4 ? 200 : 0;
-  const actions = [...(kind === "queue" ? drawQueue(random) : drawRuns(random)), ...drawStopsAndQueries(random)];
+  const actions = [...(kind === "queue" ? drawQueue(random) : drawRuns(random, kind)), ...drawStopsAndQueries(random)];
   for (let i = random.below(7); i > 0; i--) actions.push(...drawFault(random.pick(FAULTS[kind]), random));
+  if (kind === "refuse") actions.push(timed({ kind: "stop", which: "all" }, random));
   if (kind === "apart") actions.push(timed({ kind: "merge" }, random));
   const inOrder = actions.sort((a, b) => a.atMs - b.atMs).map((one, index) => ({ ...one, number: index + 1 }));
   return { kind, seed, agents, apart, skewMs, actions: inOrder.filter(({ number }) => !without.has(number)) };
@@ -101,10 +104,15 @@ function timed(action: Action, random: Random): Unnumbered {
 }
 
 /** Draws up to seven publish actions. Some repeat an earlier plan, and some share an idempotency key. */
-function drawRuns(random: Random): Unnumbered[] {
+function drawRuns(random: Random, kind: Kind): Unnumbered[] {
   const plans: DrawnPlan[] = [];
+  const draw = (name: string): DrawnPlan => {
+    const drawn = drawPlan(name, random);
+    // An agent refuses a plan with files in its preparation, which is another path.
+    return kind === "refuse" && random.next() < 0.3 ? { ...drawn, plan: { ...drawn.plan, files: {} } } : drawn;
+  };
   return Array.from({ length: 1 + random.below(7) }, (_, i) => {
-    const drawn = plans.length > 0 && random.next() < 0.3 ? random.pick(plans) : drawPlan(`plan-${i}`, random);
+    const drawn = plans.length > 0 && random.next() < 0.3 ? random.pick(plans) : draw(`plan-${i}`);
     plans.push(drawn);
     const key = random.next() < 0.35 ? `key${random.below(2)}` : null;
     const on = random.pick(["any", "any", "any", "any", "any", "any", "any", "newest", "newest", "leaver"] as const);

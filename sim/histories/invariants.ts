@@ -19,6 +19,7 @@ import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts
 import { EPOCH_MS } from "../agent/clock.ts";
 import { sequenceMetric } from "../agent/recorded.ts";
 import { differenceFromRecorded } from "../checks/recorded-results.ts";
+import { lacksAgents, REFUSAL_CHECKS, refusersOf } from "./refusal-checks.ts";
 import type { Execution, Run } from "./run.ts";
 import { isLostWithItsSwarm, TURN_CHECKS } from "./turns.ts";
 
@@ -69,9 +70,10 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
     const worstMs = Math.max(...replies.map(({ tookMs }) => tookMs));
     return worstMs <= REPLY_MS ? null : `after ${worstMs} ms`;
   },
-  begins: ({ record }, { state }, { world }) => {
-    const { minAgents, queue } = record.spec.plan.start;
-    const agents = world.running().length;
+  begins: (run, { state }, execution) => {
+    const { minAgents, queue } = run.record.spec.plan.start;
+    const refusing = refusersOf(run, execution);
+    const agents = execution.world.running().filter((agent) => !refusing.includes(agent)).length;
     // "starts once" judges queued runs.
     return state !== "scheduled" || queue || agents < minAgents
       ? null
@@ -88,6 +90,7 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
   "in full": inFull,
   stops,
   ...TURN_CHECKS,
+  ...REFUSAL_CHECKS,
 };
 
 export function checkHistory(execution: Execution): Finding[] {
@@ -145,13 +148,15 @@ function unknown(run: Run, execution: Execution): Verdict {
   return author.isRunning || execution.disturbances.length === 0 ? "no agent knows the run" : null;
 }
 
-function sameSummary({ replies, record }: Run, summary: Summary, execution: Execution): Verdict {
+function sameSummary(run: Run, summary: Summary, execution: Execution): Verdict {
+  const { replies, record } = run;
   const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
   if (other === undefined) {
     const { agents } = execution.world;
     // An agent also reports that it is not ready, or on a setup or teardown, although its engine has recorded nothing.
     const withLoad = agents.filter(({ index }) => sequenceMetric(index) in summary.metrics).length;
-    const withoutLoad = needsPreparation(record.spec) ? Math.max(0, summary.agents.reported - withLoad) : 0;
+    const mayLackLoad = needsPreparation(record.spec) || refusersOf(run, execution).length > 0;
+    const withoutLoad = mayLackLoad ? Math.max(0, summary.agents.reported - withLoad) : 0;
     return differenceFromRecorded(summary, agents, withoutLoad);
   }
   if (other.summary === null) return "some agents do not know the run";
@@ -172,7 +177,7 @@ function falseEnds(run: Run, { state }: Summary, execution: Execution): Verdict 
   const hasTwin = execution.runs.some(
     ({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash,
   );
-  if (state === "aborted" && run.drawn.lacksFiles) return null;
+  if (state === "aborted" && (run.drawn.lacksFiles || lacksAgents(run, execution))) return null;
   const isFalse =
     state === "aborted" ? !mayBeMore(run, execution) : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
   return isFalse ? `${state} without cause` : null;
@@ -229,6 +234,8 @@ function inFull(run: Run, summary: Summary, execution: Execution): Verdict {
   const { arrivals, disturbances } = execution;
   const { state, iterations } = summary;
   const record = recordOf(run, execution);
+  // "a refusing agent costs no load" judges the others.
+  if (refusersOf(run, execution).length > 0) return null;
   if (state !== "finished" || record === undefined || mayBeMore(run, execution)) return null;
   const startAtMs = record.control.startAtMs!;
   const fromMs = execution.shells.startsMs.get(run.id)?.get(startAtMs) ?? startAtMs - EPOCH_MS;

@@ -2,7 +2,8 @@
 // guarantees.
 //
 // The kinds are calm (joins and leaves), crash, cut (partitions and pauses), apart (two swarms meet), restart (most
-// agents restart with their state) and queue (runs take turns). invariants.ts lists the known defects that are tolerated.
+// agents restart with their state), queue (runs take turns) and refuse (agents refuse runs).
+// invariants.ts lists the known defects that are tolerated.
 
 import process from "node:process";
 import { parseArgs } from "node:util";

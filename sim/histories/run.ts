@@ -12,8 +12,10 @@ import { VIEW_POLL_MS, ViewWatch } from "../checks/view-watch.ts";
 import type { Line } from "../scenarios/inject.ts";
 import { World } from "../world/world.ts";
 import { Arrivals } from "./arrivals.ts";
+import { type ConfirmedStop, ConfirmedStops } from "./confirmed-stops.ts";
 import { type Action, type History, HISTORY_MS, type TimedAction } from "./history.ts";
 import type { DrawnPlan } from "./plans.ts";
+import { Refusers } from "./refusers.ts";
 import { Requests } from "./requests.ts";
 import { Shells } from "./shells.ts";
 
@@ -65,6 +67,8 @@ export interface Execution {
   readonly world: World;
   readonly arrivals: Arrivals;
   readonly shells: Shells;
+  readonly refusers: Refusers;
+  readonly stops: readonly ConfirmedStop[];
   readonly views: ViewWatch;
   readonly runs: readonly Run[];
   /** The kinds of the replies to publish requests that were refused. */
@@ -87,6 +91,8 @@ class HistoryRunner {
   readonly #world: World;
   readonly #arrivals: Arrivals;
   readonly #shells: Shells;
+  readonly #refusers: Refusers;
+  readonly #stops: ConfirmedStops;
   readonly #views: ViewWatch;
   readonly #runs = new Map<RunId, Run>();
   readonly #refusals: Reply["kind"][] = [];
@@ -105,13 +111,15 @@ class HistoryRunner {
     };
     this.#history = history;
     this.#shells = new Shells(seed, drawnOf);
+    this.#refusers = new Refusers(history, () => this.#world);
     this.#world = new World(seed, {
-      make: this.#requests.make,
+      make: this.#refusers.around(this.#requests.make),
       skewMs,
       driftPpm: skewMs > 0 ? DRIFT_PPM : 0,
       phaseEffect: (agent, effect) => this.#shells.take(this.#world, agent, effect),
       ...(kind === "queue" && { threading: { threads: 2, iterationMs, notesSpans: true } }),
     });
+    this.#stops = new ConfirmedStops(this.#world, (on, run) => this.#stop(on, run));
     this.#arrivals = new Arrivals(this.#world.target);
     this.#views = new ViewWatch(this.#world);
   }
@@ -130,12 +138,19 @@ class HistoryRunner {
     for (let waitedMs = 0; this.#hasActiveRun() && waitedMs < MAX_MS; waitedMs += 1000) this.#advance(1000);
     const allEnded = !this.#hasActiveRun();
     this.#advance(AFTER_MS);
-    for (const run of this.#runs.values()) run.replies = querySummaries(this.#world, this.#world.running(), run.id);
+    for (const run of this.#runs.values()) {
+      const readers = this.#world
+        .running()
+        .filter(({ id }) => this.#refusers.reasonOf(id, run.drawn.plan) !== "unreadable");
+      run.replies = querySummaries(this.#world, readers, run.id);
+    }
     return {
       history: this.#history,
       world: this.#world,
       arrivals: this.#arrivals,
       shells: this.#shells,
+      refusers: this.#refusers,
+      stops: this.#stops.all,
       views: this.#views,
       runs: [...this.#runs.values()],
       refusals: this.#refusals,
@@ -182,7 +197,7 @@ class HistoryRunner {
       case "publish":
         return this.#publish(able, on, action);
       case "stop":
-        return this.#stop(on, action.which === "all" ? "all" : this.#runAt(action.which));
+        return action.which === "all" ? this.#stops.stopAll(on) : this.#stop(on, this.#runAt(action.which));
       case "query":
         return this.#world.querySummary(on.id, this.#runAt(action.which), () => {});
       case "join":
@@ -213,7 +228,9 @@ class HistoryRunner {
   }
 
   #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Action, { kind: "publish" }>): void {
-    const on = which === "newest" ? able.at(-1)! : any;
+    const accepts = ({ id }: Agent): boolean => this.#refusers.reasonOf(id, drawn.plan) === null;
+    const on = [which === "newest" ? able.at(-1)! : any, ...able].find(accepts);
+    if (on === undefined) return;
     const leaves = which === "leaver" && able.length > MIN_AGENTS;
     if (leaves) this.#leave(on);
     this.#requests.publish(this.#world, on.id, drawn.plan, key, (reply) => {
@@ -257,7 +274,11 @@ class HistoryRunner {
       { style, oneWay: false, parts: [1 - part, part] },
       sides.map((side) => side.map(({ id }) => id)),
     );
-    this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(partition));
+    this.#stops.partitions.add(partition);
+    this.#world.at(this.#world.elapsedMs + forMs, () => {
+      this.#stops.partitions.delete(partition);
+      this.#world.heal(partition);
+    });
   }
 
   #restart(able: readonly Agent[], { part, forMs, seed }: Extract<Action, { kind: "restart" }>): void {

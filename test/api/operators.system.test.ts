@@ -82,7 +82,7 @@ describe("an agent with operators", () => {
     );
   });
 
-  it("ignores an unsigned run that another agent accepted, and still receives later signed runs", async () => {
+  it("refuses an unsigned run that another agent accepted, and still receives later signed runs", async () => {
     const unsigned = await publish(trusting, "rogue");
     assert.equal(unsigned.code, 0);
     const signed = await publish(trusting, "signed", "--operator-key", keyFile);
@@ -90,7 +90,7 @@ describe("an agent with operators", () => {
     await untilKnown(strict, signed.out);
     await until("the strict agent refuses", () => refusedBy(strict) > 0);
     assert.ok(runsOf(trusting).includes(unsigned.out));
-    assert.ok(!runsOf(strict).includes(unsigned.out));
+    assert.match(strict.agent.results.recordOf(unsigned.out).spec.refusal, /no operator has signed it/);
   });
 
   it("accepts a signed plan, and returns the same run for it while that run is active", async () => {

@@ -101,14 +101,18 @@ describe("missing load on three agents", () => {
       await assertSameEverywhere(summary);
     });
 
-    it("an agent that refuses the target is named, and its share is dropped and does not fail", async () => {
+    it("an agent that refuses the target is named, and the others send its share", async () => {
       const scenario = "executor: constant-arrival-rate, rate: 20/s, duration: 3s, flow: [{ get: /refused }]";
       const { code, summary } = await publish("refused", restricted, scenario);
-      assert.deepEqual(summary.refusals, [{ agent: "three", target: urlOf(restricted) }]);
+      assert.deepEqual(
+        summary.unready.map(({ agent }) => agent),
+        ["three"],
+      );
       const { scheduled, started, dropped, lost } = summary.iterations;
       assert.deepEqual([summary.requests.total, started], [seen.get("refused"), seen.get("refused")]);
-      assert.deepEqual([scheduled, lost, started + dropped.late + dropped.refused_target], [60, 0, 60]);
-      assert.deepEqual([summary.requests.failed, summary.errors, code], [0, [], 111]);
+      assert.deepEqual([scheduled, lost, started + dropped.late], [60, 0, 60]);
+      assert.deepEqual([summary.requests.failed, summary.errors], [0, []]);
+      if (dropped.late === 0) assert.equal(code, 0);
       await assertSameEverywhere(summary);
     });
   });

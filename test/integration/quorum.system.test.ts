@@ -49,7 +49,7 @@ describe("the survivor of three agents", { concurrency: true }, () => {
     const { run, created } = (await call("/api/v1/runs", plan)).json;
     assert.equal(created, true);
     await until("the load arrives", () => received["/vus"] > 6);
-    await others[1].untilLogged(/may not send load to http:\/\/127\.0\.0\.1:\d+.*--allow-target/);
+    await others[1].untilLogged(/carries no share of the run: .*127\.0\.0\.1.*--allow-target/);
     await until("all is well", async () => /^loadswarm_quorum 1$/m.test((await call("/metrics")).text));
 
     killOthers();

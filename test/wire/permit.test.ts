@@ -38,6 +38,8 @@ function spec(change: Partial<RunSpec> = {}): RunSpec {
 const operators = (): Operators => new Operators([ours.operator], SWARM);
 const without = ({ permit: _none, ...rest }: RunSpec): RunSpec => rest;
 
+const permits = (by: Operators, spec: RunSpec): boolean => by.checked({ ...RUN, spec }).spec.refusal === undefined;
+
 describe("a run that an operator permits", () => {
   it("is accepted until its permit expires, whichever operator signed it", () => {
     assert.equal(operators().refusalOf(spec()), null);
@@ -48,7 +50,7 @@ describe("a run that an operator permits", () => {
 
   it("is accepted repeatedly, because every hello repeats it", () => {
     const same = operators();
-    for (let i = 0; i < 3; i++) assert.equal(same.permits(spec()), true);
+    for (let i = 0; i < 3; i++) assert.equal(permits(same, spec()), true);
     assert.equal(same.refused, 0);
   });
 
@@ -57,7 +59,7 @@ describe("a run that an operator permits", () => {
     const strict = new Operators([ours.operator], SWARM, { planHash: "other", keyHash: "other", codeFor });
     const runs = [without(spec()), without(spec({ id: "another" })), spec({ permit: "1.x" })];
     assert.deepEqual(
-      runs.map((run) => strict.permits(run)),
+      runs.map((run) => permits(strict, run)),
       [true, false, false],
     );
     assert.match(strict.refusalOf(runs[0]), /no operator has signed/, "a client may not publish it");
@@ -88,9 +90,9 @@ describe("a run that an operator permits", () => {
       const logged: string[] = [];
       const strict = new Operators([ours.operator], SWARM, null, (_run, reason) => logged.push(reason));
       // A valid permit is cached first, to show that the cache does not admit the invalid run.
-      assert.equal(strict.permits(spec()), true);
+      assert.equal(permits(strict, spec()), true);
       assert.match(strict.refusalOf(run) ?? "", why);
-      assert.deepEqual([strict.permits(run), strict.permits(run)], [false, false]);
+      assert.deepEqual([permits(strict, run), permits(strict, run)], [false, false]);
       assert.equal(strict.refused, 2);
       assert.equal(logged.length, 1);
     });
@@ -132,11 +134,13 @@ describe("a frame of runs", () => {
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   });
 
-  it("drops the runs that no operator permits and keeps the rest", () => {
+  it("marks the runs that no operator permits, and does not send that mark on", () => {
     const good = { ...RUN, spec: spec() };
     const strict = operators();
     const decoded = decodeFrame(encodeFrame({ hello: true, runs: [RUN, good] }), null, strict);
-    assert.deepEqual(decoded, { hello: true, runs: [good] });
+    assert.match(decoded.runs[0].spec.refusal, /no operator has signed it/);
+    assert.deepEqual(decoded.runs[1], good);
+    assert.deepEqual(decodeFrame(encodeFrame(decoded)).runs, [RUN, good]);
     assert.equal(strict.refused, 1);
   });
 });
@@ -146,12 +150,25 @@ describe("a plan from a future version", () => {
   const unknown = { ...RUN, spec: { ...RUN.spec, id: "news-1", document, planHash: planHash(document) } };
   const bytes = encodeFrame({ hello: true, runs: [unknown, RUN] });
 
-  it("is dropped, counted and logged, but its frame is kept so that links survive an upgrade", () => {
+  it("is skipped, counted and logged, but its frame is kept so that links survive an upgrade", () => {
     const logged: string[] = [];
     const noOperators = new Operators([], SWARM, null, (run, why) => logged.push(`${run}: ${why}`));
-    assert.deepEqual(decodeFrame(bytes, null, noOperators), { hello: true, runs: [RUN] });
+    const { skipped, ...rest } = decodeFrame(bytes, null, noOperators);
+    assert.deepEqual(rest, { hello: true, runs: [RUN] });
+    assert.deepEqual(
+      skipped.map(({ run, control }) => [run, control]),
+      [["news-1", RUN.control]],
+    );
+    assert.match(skipped[0].reason, /cannot read the run: a plan is invalid: .*news/);
     assert.equal(noOperators.refused, 1);
     assert.match(logged.join(), /^news-1: a plan is invalid: .*news/);
+  });
+
+  it("is reported to the peer, which lists the agent in the record", () => {
+    const control = { ...RUN.control, unreadable: [{ member: "b", reason: "why" }] };
+    const spec = { ...RUN.spec, origins: ["http://127.0.0.1:8080"] };
+    const frame = { unreadable: [{ run: "news-1", reason: "why" }], runs: [{ spec, control }] };
+    assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   });
 
   it("is rejected without the YAML parser, which would block all agents for seconds on a large plan", () => {

@@ -33,6 +33,8 @@ export interface PreparationOptions {
   readonly zone: string;
   readonly log: Logger;
   publishedAtMs(run: string): number;
+  /** Resolves to the reason why this agent's own limits rule out the run, or to null. */
+  refusalOf(run: string): Promise<string | null>;
   /** Returns this agent's own compiled script if the run is that of its `--publish`, and otherwise null. */
   ownCodeFor(run: string): BlobRef | null;
   /** Reports that the agent is ready for a run (`refusal` is null) or why it is not. The agent may become ready later. */
@@ -155,8 +157,8 @@ export class Preparations {
     const { store, files: swarm, secrets } = this.#options;
     const ownCode = this.#options.ownCodeFor(run);
     if (ownCode === null) this.#checkScript(wanted);
-    const tooLarge = swarm.sizeRefusalOf(plan);
-    if (tooLarge !== null) throw new Error(tooLarge);
+    const refusal = (await this.#options.refusalOf(run)) ?? swarm.sizeRefusalOf(plan);
+    if (refusal !== null) throw new Error(refusal);
     const named = await secrets.read(secretNames(plan));
     // The peer's code is not even fetched: no permit covers it, and the agents that had it may be gone.
     const used = { ...plan.files, ...(ownCode && { [bundleOf(plan)!]: ownCode }) };

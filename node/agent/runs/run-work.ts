@@ -1,6 +1,7 @@
-// Executes the core state machine's requests to prepare a run, to run its setup and teardown, and to release it.
+// Executes the core state machine's requests to check or prepare a run, to run its setup and teardown, and to release it.
 
 import type { PhaseResult } from "../../core/events.ts";
+import type { RunSpec } from "../../core/records.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "../metrics/agent-metrics.ts";
@@ -18,6 +19,7 @@ export interface RunWorkOptions {
   readonly log: Logger;
   nowMs(): number;
   released(run: string): void;
+  refusalOf(spec: RunSpec): Promise<string | null>;
 }
 
 export class RunWork {
@@ -33,6 +35,8 @@ export class RunWork {
     const { preparations, shell, released } = this.#options;
     const { run } = effect;
     switch (effect.kind) {
+      case "check":
+        return void this.#check(effect.spec);
       case "preload":
         return void this.#preload(effect);
       case "prepare":
@@ -53,6 +57,14 @@ export class RunWork {
         preparations.release(run);
         return released(run);
     }
+  }
+
+  async #check(spec: RunSpec): Promise<void> {
+    const { shell, log, refusalOf } = this.#options;
+    const { id: run, planHash } = spec;
+    const refusal = await refusalOf(spec).catch((error: unknown) => `it could not check the run: ${String(error)}`);
+    if (refusal !== null) log.warn({ run }, `this agent carries no share of the run: ${refusal}`);
+    shell.input({ kind: "checked", run, planHash, refusal });
   }
 
   async #preload({ run, plan }: Extract<RunEffect, { kind: "preload" }>): Promise<void> {

@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import * as v from "valibot";
 import type { MemberRecord } from "../../core/records.ts";
-import { canRun } from "../../core/view/levels.ts";
+import { canRead } from "../../core/view/levels.ts";
 import type { SharedValue, ValuesRequest, ValuesResponse } from "../../engine/threads/process-engine.ts";
 import type { CallNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../known-swarm.ts";
@@ -91,7 +91,7 @@ export class SharedValues {
   async #exchange(run: string, copy: Copy): Promise<boolean> {
     const { self, runs, members } = this.#swarm;
     const ids = this.#swarm.view().members;
-    const isAble = (one?: MemberRecord): boolean => one?.state === "alive" && canRun(one, runs.get(run)!.spec);
+    const isAble = (one?: MemberRecord): boolean => one?.state === "alive" && canRead(one, runs.get(run)!);
     const to = ids.find((id) => isAble(members.get(id))) ?? self;
     if (to === self) return true;
     const { id, sent, after } = copy.hub;

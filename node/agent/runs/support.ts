@@ -61,6 +61,11 @@ export class RunSupport {
       zone: config.zone,
       log,
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
+      refusalOf: async (id) => {
+        const run = shell.machine.runs.get(id);
+        // A solo agent has checked the run when it was published.
+        return run === undefined || config.listen === null ? null : options.refusalOf(run.spec);
+      },
       ownCodeFor: (id) => {
         const run = shell.machine.runs.get(id);
         return run === undefined ? null : options.ownCodeFor(run.spec);

@@ -18,7 +18,7 @@ import { toolFieldsOf } from "./tools.ts";
 
 export type RunEffect = Extract<
   Effect,
-  { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" | "keepFiles" | "dropFiles" }
+  { kind: "check" | "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" | "keepFiles" | "dropFiles" }
 >;
 
 export interface ShellOptions {
@@ -214,6 +214,7 @@ export class Shell implements NetworkEvents {
         return this.#options.assign(effect.assignment);
       case "pass":
         return this.#options.pass(effect.pass);
+      case "check":
       case "preload":
       case "prepare":
       case "runPhase":

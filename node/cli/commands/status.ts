@@ -13,6 +13,7 @@ import { queuedText } from "../../summary/queued.ts";
 import { allSwarms, askAll, joined, swarmText } from "../follow/all-swarms.ts";
 import type { Invocation } from "../invocation.ts";
 import { checksText } from "../output/checks-text.ts";
+import { leftOutText, type RunWithReasons } from "../output/left-out.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
@@ -31,7 +32,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     ...(to !== null && { to }),
     ...(await fetchMembers(client)),
     ...(await checksOf(client, io)),
-    runs: await Promise.all((await fetchRuns(client, true)).map((run) => withTarget(run, client))),
+    runs: await Promise.all((await fetchRuns(client, true)).map((run) => withResults(run, client))),
   }));
   if (answered.length === 0) throw joined(errors);
   for (const { message } of errors) warn(`no status of ${message}`, io);
@@ -52,7 +53,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   return EXIT.pass;
 }
 
-function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly RunView[], io: Io): void {
+function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly RunWithReasons[], io: Io): void {
   const members = swarm.members.map(({ id, name, zone, state, weight, share, api, outdated, shortOfCpu }) => [
     `${id === swarm.self ? "*" : " "} ${name}`,
     zone || "-",
@@ -74,7 +75,7 @@ function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly Run
   const outdated = swarm.members.filter((one) => one.outdated).length;
   if (outdated > 0) io.stdout.write(`\noutdated: ${outdated} of ${members.length} members ${OUTDATED}`);
   if (swarm.checks !== undefined) io.stdout.write(checksText(swarm.checks));
-  io.stdout.write("\n");
+  io.stdout.write(`${leftOutText(swarm, runs)}\n`);
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
@@ -111,11 +112,11 @@ async function checksOf(client: FailoverClient, io: Io): Promise<{ checks?: Chec
   }
 }
 
-/** Only the results of a script show its target. The status is needed most when those cannot be gathered. */
-async function withTarget(view: RunView, client: FailoverClient): Promise<RunView> {
-  if (view.target !== undefined || view.state !== "running") return view;
+/** Only the results show a script's target, and why a member is left out. The status is needed most when those cannot be gathered. */
+async function withResults(view: RunView, client: FailoverClient): Promise<RunWithReasons> {
+  if (view.leftOut === undefined && (view.target !== undefined || view.state !== "running")) return view;
   const summary = await fetchSummary({ call: (request) => client.call(request, 0) }, view.run).catch(() => null);
-  return { ...view, ...targetOf(summary?.targets) };
+  return { ...view, ...targetOf(summary?.targets), ...(summary?.unready && { unready: summary.unready }) };
 }
 
 function asLines(sentences: string): string {

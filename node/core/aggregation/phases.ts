@@ -10,6 +10,7 @@ import { needsPreparation, needsTeardown, neverReady } from "../runs/phase-recor
 import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
+import { canRun, levelOf } from "../view/levels.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
@@ -24,13 +25,14 @@ export function phasesOf(
   nowMs: number,
 ): Phases {
   const { startAtMs, lineage, setup, teardown, abort } = run.control;
-  if (!needsPreparation(run.spec)) return { state: loadState, ...(abort && { abort }) };
+  const nameOf = (id: MemberId): string => members.nameOf(id);
+  const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
+  const ofAnyRun = { ...(abort && { abort }), ...(unready.length > 0 && { unready }) };
+  if (!needsPreparation(run.spec)) return { state: loadState, ...ofAnyRun };
   const isLoadOver = hasEnded(loadState);
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
   const isPreparing = startAtMs === null && lineage !== null && !awaitsTurn(run) && isActive(run, nowMs);
-  const nameOf = (id: MemberId): string => members.nameOf(id);
   const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
-  const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
   const setupEndMs = Math.min(nowMs, endAtMs(run));
   const teardownEndMs = Math.min(nowMs, teardownUntilMs(run));
   return {
@@ -42,8 +44,7 @@ export function phasesOf(
       needsTeardown(run) && {
         teardown: attemptOf(teardown, isTearingDown ? { outcome: "running" } : UNFINISHED, teardownEndMs, nameOf),
       }),
-    ...(abort && { abort }),
-    ...(unready.length > 0 && { unready }),
+    ...ofAnyRun,
   };
 }
 
@@ -96,13 +97,27 @@ function attemptOf(
   };
 }
 
-/** Lists the members that were not ready: first those that reported a reason, then live members that did not. */
-function unreadyOf(run: RunRecord, members: Members, { unready }: Merged): Unready[] {
-  const isSilent = (id: MemberId): boolean =>
-    members.get(id)?.state === "alive" && !unready.some(({ member }) => member === id);
-  const reason = "it did not respond, is too old for the plan or did not accept it";
+/** Returns the members that cannot keep the run's record, and therefore never report. */
+export function withoutRecord(run: RunRecord, members: Members): Unready[] {
+  const { spec, control } = run;
+  // A record without a level only stands in for one that has not arrived.
+  const tooOld = members
+    .during(control.startAtMs ?? spec.publishedAtMs, endAtMs(run))
+    .filter((member) => levelOf(member) > 0 && !canRun(member, spec));
   return [
-    ...unready,
+    ...tooOld.map(({ id }) => ({ member: id, reason: "its release is too old for the plan" })),
+    ...(control.unreadable ?? []).filter(({ member }) => !tooOld.some(({ id }) => id === member)),
+  ];
+}
+
+/** Lists the members that were not ready: first those whose reason is known, then other live members. */
+function unreadyOf(run: RunRecord, members: Members, merged: Merged): Unready[] {
+  const known = [...merged.unready, ...withoutRecord(run, members)];
+  const isSilent = (id: MemberId): boolean =>
+    members.get(id)?.state === "alive" && !known.some(({ member }) => member === id);
+  const reason = "it did not respond, or did not accept the plan";
+  return [
+    ...known,
     ...neverReady(run)
       .filter(isSilent)
       .map((member) => ({ member, reason })),

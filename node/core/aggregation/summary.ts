@@ -63,7 +63,7 @@ import {
 import { missesOf } from "./misses.ts";
 import { mayBeMoving } from "./moving-work.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
-import { endsWithinOf, phasesOf } from "./phases.ts";
+import { endsWithinOf, phasesOf, withoutRecord } from "./phases.ts";
 import { countOf } from "./readings.ts";
 import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
@@ -112,7 +112,7 @@ export function summarise(
 ): Summary {
   const plan = withRates(timedPlanOf(record), record.control.scaling?.factors);
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
-  const done = doneOf(record, snapshots, rest, reported);
+  const done = doneOf(record, snapshots, rest, reported).union(leftOutOf(record, members));
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest, record.control.stopReason);
   const known = withStopAfterEnd({ ...record, spec: { ...record.spec, plan } }, merged, reportedAtMs);
@@ -121,7 +121,7 @@ export function summarise(
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
   const seconds = Math.max(0, clock.countedMs - (plan.warmUpMs ?? 0)) / 1000;
-  const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
+  const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
   const thresholds = plan.thresholds.map((threshold) => evaluateThreshold(threshold, evidence));
@@ -510,7 +510,12 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
  * counts as lost, since without a quorum no view can declare that. If this agent has left the run's swarm, only reports
  * are used.
  */
+function leftOutOf(run: RunRecord, members: Members): Set<MemberId> {
+  return new Set(withoutRecord(run, members).map(({ member }) => member));
+}
+
 function agentsOf(
+  run: RunRecord,
   members: Members,
   reported: ReadonlySet<MemberId>,
   done: ReadonlySet<MemberId>,
@@ -518,7 +523,8 @@ function agentsOf(
   isClosed: boolean,
   nowMs: number,
 ): Summary["agents"] {
-  const taking = takingPart(members, clock);
+  const leftOut = leftOutOf(run, members);
+  const taking = takingPart(members, clock).filter(({ id }) => !leftOut.has(id));
   const planned = new Set([...taking.map((member) => member.id), ...reported]);
   const isLost = (member: MemberRecord): boolean =>
     (member.state === "lost" && member.untilMs < clock.endAtMs) ||

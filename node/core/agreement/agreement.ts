@@ -14,11 +14,11 @@ import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange, ViewMember } from "../frame.ts";
 import { LEASE_RENEWAL_MS, LEASE_WINDOWS, MAX_HURRIED_MEMBERS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
-import type { MemberId, RunSpec } from "../records.ts";
+import type { MemberId, RunRecord } from "../records.ts";
 import type { Promises } from "../stable-state.ts";
 import { count, has, isEmpty, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
-import { canRun } from "../view/levels.ts";
+import { canRead } from "../view/levels.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
@@ -148,9 +148,9 @@ export class Agreement {
     return this.isMember() && this.view.size === 1;
   }
 
-  /** Returns the members that are not excluded and are new enough for the run, in id order. */
-  ableMembers(spec: Pick<RunSpec, "level">): ViewMember[] {
-    return this.view.members.filter((member) => !this.isExcluded(member.id) && canRun(member, spec));
+  /** Returns the members that are not excluded and can read the run, in id order. */
+  ableMembers(run: RunRecord): ViewMember[] {
+    return this.view.members.filter((member) => !this.isExcluded(member.id) && canRead(member, run));
   }
 
   /**

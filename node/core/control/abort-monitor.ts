@@ -99,9 +99,11 @@ export class AbortMonitor {
     });
   }
 
-  /** Returns whether this agent is one of the members that monitor the run. Agents too old for the run are never chosen. */
+  /** Returns whether this agent is one of the members that monitor the run. Agents that cannot read it are never chosen. */
   isMonitor(run: RunId): boolean {
-    const ids = this.#membership.agreement.ableMembers(this.#runs.get(run)?.spec ?? {}).map(({ id }) => id);
+    const record = this.#runs.get(run);
+    if (record === undefined) return false;
+    const ids = this.#membership.agreement.ableMembers(record).map(({ id }) => id);
     return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#membership.self);
   }
 }

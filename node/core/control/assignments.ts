@@ -81,6 +81,8 @@ export class Assignments {
   take({ runs = [], forgotten = [] }: Frame, from: MemberId, nowMs: number): void {
     const changed: RunRecord[] = [];
     for (const received of runs) {
+      // A run without an accepted permit matters only if members have it.
+      if (received.spec.refusal !== undefined && !this.#membership.agreement.chain.remembers(from)) continue;
       const record = this.#runs.isOurs(received) ? stoppedByNow(received, nowMs) : received;
       const known = this.#runs.get(record.spec.id);
       const merged = this.#runs.merge(record, nowMs);
@@ -112,6 +114,12 @@ export class Assignments {
   /** Returns whether this agent's engine was ever given the run. */
   wasAssigned(run: RunId): boolean {
     return this.#startsMs.has(run);
+  }
+
+  /** Assigns a run that this agent has just accepted. */
+  reassign(id: RunId): void {
+    const run = this.#runs.get(id);
+    if (run !== undefined) this.#assign(run);
   }
 
   /** Spreads a run in which a load thread of this agent is overloaded, if that can help. */

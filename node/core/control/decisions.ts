@@ -9,13 +9,14 @@ import type { Step } from "../agreement/lease/timeline.ts";
 import { type Frame, MAX_RECEIPTS } from "../frame.ts";
 import { NEVER, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import { zoningOf } from "../membership/run-stripes.ts";
 import type { Heard, Outbox } from "../outbox.ts";
+import { divisionOf } from "../phases/shares.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { idOf, isOpen } from "../runs/decision-record.ts";
 import { amended } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { canRead } from "../view/levels.ts";
 import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircle, withoutMisses } from "./misses.ts";
 import { Receipts } from "./receipts.ts";
 
@@ -37,6 +38,8 @@ interface Tracked {
   /** This agent's load shares since the decision arrived. They are copied because `Agreement` soon forgets old steps. */
   steps: readonly Step[];
   hasQuorum: boolean;
+  /** True if no other member can read the run, so that none passes this agent's own receipt back to it. */
+  isAlone: boolean;
 }
 
 export class Decisions {
@@ -119,14 +122,18 @@ export class Decisions {
   }
 
   #track(run: RunRecord, decision: Decision): Tracked {
-    const { agreement } = this.#deps.membership;
+    const { agreement, self } = this.#deps.membership;
     const tracked = this.#tracked.getOrInsertComputed(keyOf(run.spec.id, idOf(decision)), () => {
       this.#hasNews = true;
-      return { receipts: new Receipts(run.spec.id, decision), steps: [], hasQuorum: false };
+      return { receipts: new Receipts(run.spec.id, decision), steps: [], hasQuorum: false, isAlone: false };
     });
     const steps = agreement.steps();
     tracked.steps = [...tracked.steps.filter(({ fromMs }) => fromMs < steps[0]!.fromMs), ...steps];
-    tracked.hasQuorum ||= tracked.receipts.hasQuorum(this.#deps.membership.self, agreement.view);
+    // A member that cannot read the run sends none of its load, which is as good as knowing the decision from the start.
+    for (const { member } of run.control.unreadable ?? []) tracked.receipts.knownByMs.set(member, 1);
+    tracked.isAlone =
+      agreement.isMember() && agreement.view.members.every((one) => one.id === self || !canRead(one, run));
+    tracked.hasQuorum ||= tracked.receipts.hasQuorum(self, agreement.view);
     return tracked;
   }
 
@@ -134,7 +141,7 @@ export class Decisions {
     if (decision.misses !== undefined) return decision.misses;
     if (isOverruled(run, decision)) return [];
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
-    const zoning = zoningOf(run.spec, this.#deps.membership.members);
+    const zoning = divisionOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
     // Do not raise the load until a quorum knows of the change, or a member that later takes over might not know of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);
@@ -144,9 +151,9 @@ export class Decisions {
   #send(nowMs: number): void {
     const { out, membership } = this.#deps;
     const { agreement, self } = membership;
-    const all = [...this.#tracked.values()].flatMap(({ receipts }) => {
+    const all = [...this.#tracked.values()].flatMap(({ receipts, isAlone }) => {
       const known = receipts.all(self, agreement.chain);
-      if (agreement.isAlone()) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
+      if (isAlone) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
       return known;
     });
     this.#sentMs = nowMs;
@@ -165,7 +172,7 @@ export class Decisions {
   #close(run: RunRecord, nowMs: number): boolean {
     const { membership, change } = this.#deps;
     const { agreement, self } = membership;
-    const [oldest] = agreement.ableMembers(run.spec).sort((a, b) => a.fromWindow - b.fromWindow);
+    const [oldest] = agreement.ableMembers(run).sort((a, b) => a.fromWindow - b.fromWindow);
     if (oldest?.id !== self || !agreement.hasLease(nowMs)) return false;
     const decisions = run.control.decisions!.filter(isOpen).flatMap((decision) => {
       const misses = this.#missesOf(run, decision);

@@ -44,7 +44,7 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
-    const { plan, document, planHash, keyHash, permit, level } = input;
+    const { plan, document, planHash, keyHash, permit, level, origins = [] } = input;
     // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
@@ -81,6 +81,7 @@ export class Publisher {
         notAfterMs: notAfterOf(plan, startAtMs),
         ...(permit === undefined ? {} : { permit }),
         ...(level === undefined ? {} : { level }),
+        ...(origins.length > 0 && { origins }),
       },
       control: isSettled && plan.start.queue ? { ...control, ...this.#placed(nowMs) } : control,
     };
@@ -153,7 +154,7 @@ export class Publisher {
     const { agreement } = this.#membership;
     if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
-      if (agreement.ableMembers(run.spec)[0]?.id !== this.#membership.self) return [];
+      if (agreement.ableMembers(run)[0]?.id !== this.#membership.self) return [];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.amend(run, change, nowMs)];
     });

@@ -48,7 +48,7 @@ export class Queue {
     const [next] = waiting;
     // A run gets its lineage once there are enough agents. From then on, a minority that is cut off cannot start it too.
     const decides =
-      next?.control.lineage === runs.lineage && membership.agreement.ableMembers(next.spec)[0]?.id === membership.self;
+      next?.control.lineage === runs.lineage && membership.agreement.ableMembers(next)[0]?.id === membership.self;
     if (!decides || !this.#isClear(next, nowMs)) return this.#poll.cancel();
     const drainMs = this.#closingBefore(next, nowMs).length > 0 ? DRAIN_MS : 0;
     if (this.#poll.isUnanimous(next, { kind: "turn" }, nowMs, drainMs))
@@ -82,7 +82,7 @@ export class Queue {
   #keepFiles(waiting: readonly RunRecord[], nowMs: number): void {
     const { out, runs } = this.#deps;
     for (const { spec } of waiting) {
-      if (spec.plan.files === undefined || this.#kept.has(spec.id)) continue;
+      if (spec.plan.files === undefined || spec.refusal !== undefined || this.#kept.has(spec.id)) continue;
       this.#kept.add(spec.id);
       out.push({ kind: "keepFiles", run: spec.id, plan: spec.plan });
     }

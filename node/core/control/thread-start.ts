@@ -7,6 +7,7 @@
 import { MAX_JOIN_WAIT_MS, MAX_URGENT_JOIN_WAIT_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
+import type { Admission } from "../phases/admissions.ts";
 import type { RunId, RunRecord } from "../records.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -22,6 +23,7 @@ export interface Deps {
   readonly startsCold: boolean;
   /** Returns true if this agent is ready for a run that must be prepared, or has refused it. */
   isPrepared(run: RunId): boolean;
+  admissionOf(run: RunRecord): Admission;
 }
 
 export class ThreadStart {
@@ -66,7 +68,10 @@ export class ThreadStart {
   }
 
   /** Do not wait for a run that is still being prepared and has no start time, because that run waits for the members. */
-  #isWarmFor({ spec, control }: RunRecord): boolean {
+  #isWarmFor(run: RunRecord): boolean {
+    const { spec, control } = run;
+    const { state } = this.#deps.admissionOf(run);
+    if (state !== "accepted") return state === "refused";
     // The CLI command can reach only members, so a newcomer could never become ready for such a run.
     if (spec.plan.waitsForCommand === true) return true;
     if (needsPreparation(spec)) return control.startAtMs === null || this.#deps.isPrepared(spec.id);

@@ -170,9 +170,9 @@ export class Handovers {
     return poolsOf(run.spec.plan).some((pool) => pool.isMovable);
   }
 
-  #hasRecipient({ spec }: RunRecord): boolean {
+  #hasRecipient(run: RunRecord): boolean {
     const { membership } = this.#deps;
-    return membership.agreement.view.ids.some((id) => id !== membership.self && isRecipient(membership, id, spec));
+    return membership.agreement.view.ids.some((id) => id !== membership.self && isRecipient(membership, id, run));
   }
 
   #claimsOf({ spec }: RunRecord): VuClaims | undefined {

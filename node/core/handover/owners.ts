@@ -4,14 +4,14 @@ import { EMPTY_STRIPE, overlaps, owns, position, type Stripe } from "../../plan/
 import { assert } from "../assert.ts";
 import type { Membership } from "../membership/membership.ts";
 import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
-import type { MemberId, RunRecord, RunSpec } from "../records.ts";
+import type { MemberId, RunRecord } from "../records.ts";
 import { absentAt } from "../runs/phase-record.ts";
-import { canRun } from "../view/levels.ts";
+import { canRead } from "../view/levels.ts";
 
 /** Returns true if the agent may take over iterations of a run: it is a member, is not leaving, and can run the plan. */
-export function isRecipient({ agreement, members }: Membership, id: MemberId, spec: RunSpec): boolean {
+export function isRecipient({ agreement, members }: Membership, id: MemberId, run: RunRecord): boolean {
   const member = agreement.view.memberOf(id);
-  if (member === undefined || !canRun(member, spec) || agreement.isExcluded(id)) return false;
+  if (member === undefined || !canRead(member, run) || agreement.isExcluded(id)) return false;
   return members.get(id)?.state === "alive";
 }
 
@@ -37,7 +37,7 @@ export class Owners {
     const absent = absentAt(control.absences ?? [], nowMs);
     this.#self = membership.self;
     this.#ids = view.ids;
-    this.#isRecipient = view.ids.map((id) => id !== this.#self && !absent.has(id) && isRecipient(membership, id, spec));
+    this.#isRecipient = view.ids.map((id) => id !== this.#self && !absent.has(id) && isRecipient(membership, id, run));
     const zoning = zoningOf(spec, membership.members);
     this.#groups = groupsIn(view, absent, zoning).map((group, i) => ({
       ...group,

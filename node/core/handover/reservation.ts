@@ -8,7 +8,8 @@ import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { MemberId, RunRecord, RunSpec } from "../records.ts";
+import type { MemberId, RunRecord } from "../records.ts";
+import { cannotRead } from "../runs/unreadable-record.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import { isRecipient } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
@@ -27,8 +28,9 @@ interface Sent {
 export class Reservation {
   /** For each of `#pools`, the first round (a VU's own iteration index) that the engine must not start. */
   limits: readonly number[];
+  /** The newest record of the run. */
+  run: RunRecord;
   readonly #pools: readonly Pool[];
-  readonly #spec: RunSpec;
   readonly #membership: Membership;
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
   #pair: Pair | null = null;
@@ -44,7 +46,7 @@ export class Reservation {
 
   constructor(run: RunRecord, membership: Membership, send: (to: MemberId, message: Omit<Handover, "run">) => void) {
     const pools = (this.#pools = poolsOf(run.spec.plan));
-    this.#spec = run.spec;
+    this.run = run;
     this.#membership = membership;
     this.#send = send;
     this.limits = pools.map(() => NO_LIMIT);
@@ -91,7 +93,10 @@ export class Reservation {
     const removed = firstRemoved(this.#pair, agreement, nowMs - (awaitsAck ? HANDOVER.lastAckMs : 0));
     const sent = this.#sent();
     const hasExpired = sent.length > 0 && nowMs > sent.at(-1)!.untilMs + HANDOVER.voidAfterMs;
-    if (removed === "neither" && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs))) return [];
+    // A backup that cannot read the run has stored nothing.
+    const isUseless = cannotRead(this.run.control, this.#pair.backup);
+    if (removed === "neither" && !isUseless && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs)))
+      return [];
     this.#pair = null;
     this.#acknowledged = null;
     this.#pending = null;
@@ -164,7 +169,7 @@ export class Reservation {
     const membership = this.#membership;
     const { agreement, neighbours } = membership;
     const primary = membership.self;
-    const able = neighbours.filter((id) => isRecipient(membership, id, this.#spec));
+    const able = neighbours.filter((id) => isRecipient(membership, id, this.run));
     // The sequence number is hashed too, so that a retry can pick another backup.
     const [backup] = agreement.isMember() ? firstInHashOrder(`${primary} ${this.#sequence}`, able, 1) : [];
     return backup === undefined

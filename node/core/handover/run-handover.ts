@@ -187,6 +187,7 @@ export class RunHandover {
   /** Moves each range of iterations one step towards the member that should run it. */
   turn(run: RunRecord, ownersAt: (atMs: number) => Owners, agent: AgentState, nowMs: number): void {
     const { isReady, stripe, keepsBackup } = agent;
+    this.#reservation.run = run;
     assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;

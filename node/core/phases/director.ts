@@ -1,10 +1,11 @@
 // Directs a run that needs preparation: decides who runs its setup, when its load starts, which members are left out as
-// not ready, and who runs its teardown. Only the first member in the run's hash order decides, and only under a lease.
+// not ready, and who runs its teardown. Of other runs it only leaves out the members that refuse them. Only the first member in the run's hash order decides, and only under a lease.
 // Every decision is stored in the run's record, so the next member can continue if the director is lost.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Agreement } from "../agreement/agreement.ts";
+import type { ViewMember } from "../frame.ts";
 import {
   ABSENCE_LEAD_MS,
   MAX_DIRECTOR_POLL_MS,
@@ -19,12 +20,14 @@ import {
 } from "../limits.ts";
 import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
-import { mergeAbsences } from "../runs/phase-record.ts";
+import { mergeAbsences, needsPreparation } from "../runs/phase-record.ts";
 import { awaitsFirstRenewal } from "../runs/renewal-record.ts";
 import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
-import { canRun } from "../view/levels.ts";
+import { cannotRead } from "../runs/unreadable-record.ts";
+import { canRead, canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
+import { isBeyondAbsences } from "./shares.ts";
 
 /** The members' responses to a readiness poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {
@@ -72,7 +75,7 @@ export class Director {
   }
 
   /** Returns the first member, ordered by a hash with the run's id, that can run the plan, is not lost and satisfies `fits`. */
-  first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true, from?: From): MemberId | undefined {
+  first({ spec, control }: RunRecord, fits: (id: MemberId) => boolean = () => true, from?: From): MemberId | undefined {
     const agreement = this.#agreement();
     const { view } = agreement;
     if (this.#order?.view !== view || this.#order.spec !== spec) {
@@ -82,7 +85,7 @@ export class Director {
     const { ids } = this.#order;
     const start = from === undefined ? 0 : Math.max(0, ids.indexOf(from.member) + Number(from.skips));
     return (start === 0 ? ids : [...ids.slice(start), ...ids.slice(0, start)]).find(
-      (id) => !agreement.isExcluded(id) && fits(id),
+      (id) => !agreement.isExcluded(id) && !cannotRead(control, id) && fits(id),
     );
   }
 
@@ -164,7 +167,7 @@ export class Director {
     const { view, ready, reported } = poll;
     const preparing = view.members.filter(
       (one) =>
-        canRun(one, spec) && !ready.has(one.id) && !reported.has(one.id) && !this.#agreement().isExcluded(one.id),
+        canRead(one, run) && !ready.has(one.id) && !reported.has(one.id) && !this.#agreement().isExcluded(one.id),
     ).length;
     if (ready.size + preparing === 0) return aborted({ cause: "unready", reason: "no agent can run it" }, nowMs);
     const lacking = plan.zones?.find(({ name }) => !ready.values().some((id) => poll.zoneOf(id) === name));
@@ -217,17 +220,24 @@ export class Director {
   }
 
   /** Updates which members are left out as not ready. Nothing changes for a silent member, because it may be sending load. */
-  #reviseAbsences({ spec, control }: RunRecord, { view, heard, ready }: Poll, nowMs: number): Change {
+  #reviseAbsences(run: RunRecord, { view, heard, ready, reported }: Poll, nowMs: number): Change {
+    const { spec, control } = run;
+    // Without a preparation, a member is ready a moment after it gets the run, unless it reports a refusal, which is final.
+    const isPlain = !needsPreparation(spec);
+    const answered = isPlain ? reported : heard;
+    const members = view.members.filter((one) => !isBeyondAbsences(one, spec));
     const known = new Map(control.absences?.map((absence) => [absence.member, absence]));
-    const changed = view.members.flatMap((one): Absence[] => {
+    const changed = members.flatMap((one): Absence[] => {
       const [member, absence] = [one.id, known.get(one.id)];
-      const isUnready = !canRun(one, spec) || (heard.has(member) && !ready.has(member));
+      const isUnready = !canRead(one, run) || (answered.has(member) && !ready.has(member));
       if (absence === undefined)
         return isUnready ? [{ member, fromMs: Math.ceil(nowMs + ABSENCE_LEAD_MS), untilMs: NEVER }] : [];
       const returns = ready.has(member) && absence.untilMs === NEVER;
       return returns ? [{ ...absence, untilMs: Math.ceil(nowMs + RETURN_LEAD_MS) }] : [];
     });
-    if (view.members.every((one) => ready.has(one.id) || !canRun(one, spec))) this.#settledView = view;
+    const isSettled = (one: ViewMember): boolean =>
+      ready.has(one.id) || !canRead(one, run) || (isPlain && reported.has(one.id));
+    if (members.every(isSettled)) this.#settledView = view;
     if (changed.length === 0) return null;
     const fromMs = Math.min(...changed.map((one) => (one.untilMs === NEVER ? one.fromMs : one.untilMs)));
     const decision = { decidedAtMs: Math.ceil(nowMs), fromMs };

@@ -1,5 +1,5 @@
 // The entry point for what runs need besides their load: preparation, setup, renewals and teardown, the order of
-// scenarios, aborts by scripts, console lines and observations of the target. A run that has none of these passes through unchanged.
+// scenarios, aborts by scripts, console lines and observations of the target. Any run may also be refused by a member.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
@@ -9,7 +9,6 @@ import type { In } from "../events.ts";
 import type { Bitset, Frame, StartQuestion } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
@@ -21,6 +20,7 @@ import type { Runs } from "../runs/runs.ts";
 import { mergeStarts } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { EMPTY_BITSET } from "../view/bitset.ts";
+import { type Admission, Admissions } from "./admissions.ts";
 import { aborted, Director, type Poll } from "./director.ts";
 import { Logs } from "./logs.ts";
 import type { Problem } from "./own-problems.ts";
@@ -28,7 +28,7 @@ import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
 import { Renewer } from "./renewer.ts";
 import { Sequence } from "./sequence.ts";
-import { segmentsWithout, isComputable } from "./shares.ts";
+import { divisionOf, isBeyondAbsences, isComputable, segmentsWithout } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
 /** While a member's zone is unknown, the load is reassigned at this interval, because no event says when it becomes known. */
@@ -38,6 +38,7 @@ export interface Deps {
   readonly self: MemberId;
   readonly node: string;
   readonly startLeadMs: number;
+  readonly checksRuns: boolean;
   readonly out: Outbox;
   readonly runs: Runs;
   readonly membership: Membership;
@@ -65,9 +66,11 @@ interface Tracked {
   endedScenarios: readonly number[];
   /** Null before this agent starts to prepare the run, and after the run's files have been released. */
   participant: Participant | null;
+  hasReportedRefusal: boolean;
 }
 
 export class Phases {
+  readonly admissions: Admissions;
   readonly #deps: Deps;
   readonly #tracked = new Map<RunId, Tracked>();
   #nextMs = Number.POSITIVE_INFINITY;
@@ -75,11 +78,13 @@ export class Phases {
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.admissions = new Admissions(deps.out, deps.checksRuns);
   }
 
   /** Records the minimum delay before the start that the engines need for a run that was published on this agent. */
-  published(run: RunId, leadMs: number): void {
-    const { director } = this.#track(run);
+  published({ spec }: RunRecord, leadMs: number): void {
+    this.admissions.checked(spec.id, spec.planHash, null);
+    const { director } = this.#track(spec.id);
     director.leadMs = Math.max(director.leadMs, leadMs);
   }
 
@@ -152,6 +157,7 @@ export class Phases {
   /** Returns what this agent answers when a query asks whether it is ready. */
   isReady(id: RunId, nowMs: number): boolean {
     const run = this.#deps.runs.get(id);
+    if (run !== undefined && !needsPreparation(run.spec)) return this.admissions.isAccepted(run);
     return run !== undefined && this.#tracked.get(id)?.participant?.answer(run, nowMs) === true;
   }
 
@@ -174,14 +180,16 @@ export class Phases {
   segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
     const { self, membership } = this.#deps;
     const { agreement, members } = membership;
-    const zoning = zoningOf(run.spec, members);
+    const zoning = divisionOf(run.spec, members);
     if (zoning !== undefined && !agreement.steps().every((step) => isComputable(step, zoning)))
       this.#reassignAtMs = Math.min(this.#reassignAtMs, nowMs + RECORD_POLL_MS);
+    if (this.admissions.of(run).state !== "accepted") return null;
+    const { absences = [] } = run.control;
     if (!needsPreparation(run.spec))
-      return segmentsWithout([], self, Number.NEGATIVE_INFINITY, agreement, nowMs, zoning);
+      return segmentsWithout(absences, self, Number.NEGATIVE_INFINITY, agreement, nowMs, zoning);
     const participant = this.#tracked.get(run.spec.id)?.participant;
     if (participant?.isReady !== true || participant.planHash !== run.spec.planHash) return null;
-    return segmentsWithout(run.control.absences ?? [], self, participant.readyFromMs(run), agreement, nowMs, zoning);
+    return segmentsWithout(absences, self, participant.readyFromMs(run), agreement, nowMs, zoning);
   }
 
   /** Returns whether this agent scrapes the target now. That is the task of the first ready member in hash order. */
@@ -205,13 +213,16 @@ export class Phases {
     for (const run of runs.all()) {
       const { id, planHash } = run.spec;
       const known = this.#tracked.get(id)?.participant ?? null;
-      const isWanted = needsPreparation(run.spec) && !awaitsTurn(run) && runs.isOurs(run) && isUnfinished(run, nowMs);
+      const isWanted = this.#isDirected(run) && runs.isOurs(run) && isUnfinished(run, nowMs);
       if (known !== null && (known.planHash !== planHash || !isWanted)) this.#wind(run, known, nowMs);
       if (!isWanted) continue;
+      const admission = this.admissions.of(run);
+      if (admission.state === "refused") this.#reportRefusal(run, admission);
       this.#direct(run, nowMs);
+      if (!needsPreparation(run.spec)) continue;
       if (hasFollowers(run.spec.plan)) this.#order(runs.get(id)!, nowMs);
       if (needsRenewals(run, nowMs)) this.#renew(runs.get(id)!, nowMs);
-      this.#takePart(runs.get(id)!, nowMs);
+      if (admission.state === "accepted") this.#takePart(runs.get(id)!, nowMs);
     }
   }
 
@@ -222,7 +233,7 @@ export class Phases {
   /** Passes collected results to `Director`, which schedules the run's phases. The results show which members are ready. */
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
-    if (!needsPreparation(run.spec) || awaitsTurn(run)) return;
+    if (!this.#isDirected(run)) return;
     if (!this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
     const { view, collected } = gather.pendingQuery;
     if (view !== membership.agreement.view) return;
@@ -247,6 +258,19 @@ export class Phases {
   forget(run: RunId): void {
     this.#release(run);
     this.#tracked.delete(run);
+    this.admissions.forget(run);
+  }
+
+  #isDirected(run: RunRecord): boolean {
+    return needsPreparation(run.spec) ? !awaitsTurn(run) : this.#deps.checksRuns && run.control.startAtMs !== null;
+  }
+
+  #reportRefusal(run: RunRecord, { reason }: Extract<Admission, { state: "refused" }>): void {
+    const tracked = this.#track(run.spec.id);
+    if (tracked.hasReportedRefusal) return;
+    tracked.hasReportedRefusal = true;
+    tracked.report.setUnready(reason);
+    this.#report(run);
   }
 
   #track(run: RunId): Tracked {
@@ -262,6 +286,7 @@ export class Phases {
         renewer: new Renewer(membership, director),
         endedScenarios: [],
         participant: null,
+        hasReportedRefusal: false,
       };
     });
   }
@@ -291,7 +316,10 @@ export class Phases {
 
   #report(run: RunRecord): void {
     const { report, participant, zoneReport } = this.#track(run.spec.id);
-    const snapshot = report.next(run, participant?.isReady ?? !needsPreparation(run.spec));
+    const snapshot = report.next(
+      run,
+      participant?.isReady ?? (!needsPreparation(run.spec) && this.admissions.isAccepted(run)),
+    );
     this.#deps.results.own(zoneReport.addTo(snapshot, run));
   }
 
@@ -307,9 +335,14 @@ export class Phases {
     else if (participant.missed()) this.#report(run);
   }
 
+  #directorOf(run: RunRecord): MemberId | undefined {
+    const { view } = this.#deps.membership.agreement;
+    return this.#track(run.spec.id).director.first(run, (id) => !isBeyondAbsences(view.memberOf(id)!, run.spec));
+  }
+
   #directs(run: RunRecord, nowMs: number): boolean {
     const { self, runs, membership } = this.#deps;
-    if (run.control.lineage !== runs.lineage || this.#track(run.spec.id).director.first(run) !== self) return false;
+    if (run.control.lineage !== runs.lineage || this.#directorOf(run) !== self) return false;
     return membership.agreement.hasLease(nowMs) && runs.duplicateToEnd(run, nowMs) !== run;
   }
 
@@ -319,7 +352,7 @@ export class Phases {
     const { director } = this.#track(id);
     if (!this.#directs(known, nowMs)) {
       // Poll, because no event signals that this agent has gained a lease or that the member directing the run is lost.
-      const waitMs = director.first(known) === self ? MIN_DIRECTOR_POLL_MS : WINDOW_MS;
+      const waitMs = this.#directorOf(known) === self ? MIN_DIRECTOR_POLL_MS : WINDOW_MS;
       this.#nextMs = Math.min(this.#nextMs, nowMs + waitMs);
       return;
     }

@@ -9,7 +9,7 @@ import type { Gather } from "../results/coordinator.ts";
 import { isSameQuestion } from "../results/pending-queries.ts";
 import type { Results } from "../results/results.ts";
 import { EMPTY_BITSET } from "../view/bitset.ts";
-import { canRun } from "../view/levels.ts";
+import { canRead } from "../view/levels.ts";
 import type { AgreedView } from "../view/view.ts";
 
 /** The members that have responded and those that have said yes, in any query. Both include the agent that asks. */
@@ -98,7 +98,7 @@ export class Poll {
   }
 }
 
-/** Returns true if `ids` has every member that can run the plan. */
-export function hasAll(ids: ReadonlySet<MemberId>, { view }: Answers, { spec }: RunRecord): boolean {
-  return view.members.every((member) => ids.has(member.id) || !canRun(member, spec));
+/** Returns true if `ids` has every member that can read the run. */
+export function hasAll(ids: ReadonlySet<MemberId>, { view }: Answers, run: RunRecord): boolean {
+  return view.members.every((member) => ids.has(member.id) || !canRead(member, run));
 }

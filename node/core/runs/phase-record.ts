@@ -34,7 +34,8 @@ export function recordLength({ spec, control }: RunRecord): number {
   const absences = (control.absences ?? []).reduce((sum, { member }) => sum + member.length + 16, 0);
   const decisions = (control.decisions ?? []).reduce((sum, { misses = [] }) => sum + 40 + 30 * misses.length, 0);
   const data = (control.setup?.result?.data?.length ?? 0) + (control.renewal?.value?.data?.length ?? 0);
-  return spec.document.length + data + absences + decisions;
+  const unreadable = (control.unreadable ?? []).reduce((sum, one) => sum + one.member.length + one.reason.length, 0);
+  return spec.document.length + data + absences + decisions + unreadable;
 }
 
 /**

@@ -22,6 +22,7 @@ import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { turnText, withTurn } from "./queue-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 import { timedPlanOf } from "./sequence-record.ts";
+import { unreadableText, withUnreadable } from "./unreadable-record.ts";
 
 /** Final reports are due this long after the graceful stop. The swarm waits longer only for agents that are alive. */
 const CLOSING_GRACE_MS = 2000;
@@ -39,7 +40,7 @@ export function mergeControl(a: RunControl, b: RunControl): RunControl {
     assert((merged.startAtMs ?? Infinity) <= (startAtMs ?? Infinity), "a merge never postpones the start of a run");
     assert((merged.stopAtMs ?? Infinity) <= (stopAtMs ?? Infinity), "a merge never postpones or undoes a stop");
   }
-  return withActions(withInterruption(merged, a, b), a.actions, b.actions);
+  return withUnreadable(withActions(withInterruption(merged, a, b), a.actions, b.actions), a, b);
 }
 
 function withInterruption(control: RunControl, a: RunControl, b: RunControl): RunControl {
@@ -101,6 +102,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     turnText(a) === turnText(b) &&
     phasesText(a) === phasesText(b) &&
     JSON.stringify(a.actions) === JSON.stringify(b.actions) &&
+    unreadableText(a) === unreadableText(b) &&
     decisionsText(a) === decisionsText(b) &&
     a.abort?.exception === b.abort?.exception &&
     a.setup?.result?.timedOut === b.setup?.result?.timedOut &&

@@ -178,10 +178,13 @@ export class Runs {
     return control.lineage === null || control.lineage === this.#lineage;
   }
 
-  /** Returns whether one more active run with this plan fits within the limits multiplied by `times`. */
-  hasRoomFor(document: string, nowMs: number, times = 1): boolean {
+  /**
+   * Returns whether one more active run with this plan fits within the limits multiplied by `times`. Runs with and without
+   * an accepted permit are counted apart, so that those that nobody has signed cannot crowd out the others.
+   */
+  hasRoomFor(document: string, nowMs: number, times = 1, isPermitted = true): boolean {
     // Runs of other swarms count too, because they take the same memory.
-    const active = this.all().filter((run) => isActive(run, nowMs));
+    const active = this.all().filter((run) => isActive(run, nowMs) && hasPermit(run) === isPermitted);
     // Count setup results only for a run published here (`times` is 1). A run that a peer has accepted must be stored.
     const used = times === 1 ? lengthOf(active) : characters(active);
     return active.length < times * MAX_ACTIVE_RUNS && used + document.length <= times * MAX_PLAN_CHARACTERS;
@@ -227,6 +230,8 @@ export class Runs {
       return this.#take(hasBegun ? received : withdrawn(received), nowMs);
     }
     if (isFarAhead(received, nowMs)) return this.#refuse();
+    // Anyone can make up a record with a run's id. So nothing of one without an accepted permit gets into one that has it.
+    if (hasPermit(known) !== hasPermit(received)) return hasPermit(known) ? null : this.#replace(received, nowMs);
     const merged = this.#merged(known, received, nowMs);
     if (merged.spec === known.spec && sameControl(merged.control, known.control)) return null;
     this.#digests = null;
@@ -234,10 +239,17 @@ export class Runs {
     return merged;
   }
 
+  #replace(received: RunRecord, nowMs: number): RunRecord | null {
+    this.#runs.delete(received.spec.id);
+    this.#digests = null;
+    this.#onForget(received.spec.id);
+    return this.#take(received, nowMs);
+  }
+
   #take(received: RunRecord, nowMs: number): RunRecord | null {
     // Refuse too many runs, or impossible times. No correct agent publishes those, so a peer is flooding the swarm.
     const hasRoom = isActive(received, nowMs)
-      ? this.hasRoomFor(received.spec.document, nowMs, PEER_RUNS_FACTOR)
+      ? this.hasRoomFor(received.spec.document, nowMs, PEER_RUNS_FACTOR, hasPermit(received))
       : this.#isWorthKeeping(received, nowMs);
     if (!hasRoom || isFarAhead(received, nowMs)) return this.#refuse();
     this.#digests = null;
@@ -325,7 +337,7 @@ export class Runs {
 
   /** Returns whether an ended run fits within the limits on the number and size of ended runs. */
   #isWorthKeeping(received: RunRecord, nowMs: number): boolean {
-    const ended = this.#ended(nowMs);
+    const ended = this.#ended(nowMs).filter((run) => hasPermit(run) === hasPermit(received));
     return (
       ended.length < MAX_ENDED_RUNS &&
       characters(ended) + received.spec.document.length <= PEER_RUNS_FACTOR * MAX_PLAN_CHARACTERS
@@ -365,6 +377,11 @@ export class Runs {
     this.#dropped.runs++;
     this.#onForget(id);
   }
+}
+
+/** Returns true also if this agent asks for no permits. */
+function hasPermit({ spec }: RunRecord): boolean {
+  return spec.refusal === undefined;
 }
 
 function characters(runs: readonly RunRecord[]): number {

@@ -1,7 +1,7 @@
-// Finds the runs that a stop of all runs, which was ordered on another agent, has not ended on this one.
+// Finds the load that a stop has not ended: runs that the asked agent did not know, and agents that are cut off.
 
 import { MAX_CLOCK_UNCERTAINTY_MS } from "../limits.ts";
-import type { RunId, RunRecord } from "../records.ts";
+import type { MemberId, MemberRecord, RunId, RunRecord } from "../records.ts";
 import { isActive, isDraining } from "./run-record.ts";
 import type { Runs } from "./runs.ts";
 
@@ -22,4 +22,14 @@ export function unstoppedRuns(runs: Runs, { atMs, isGraceful }: StopOrder, nowMs
     .all()
     .filter((run) => isCovered(run) && maySend(run))
     .map(({ spec }) => spec.id);
+}
+
+/** With `onMinority: hold`, a member that the swarm has given up goes on sending if it is only cut off. */
+export function lostHolders(
+  { spec, control }: RunRecord,
+  members: { during(fromMs: number, untilMs: number): readonly MemberRecord[] },
+  nowMs: number,
+): MemberId[] {
+  const holding = spec.plan.onMinority === "hold" ? members.during(control.startAtMs ?? nowMs, nowMs) : [];
+  return holding.filter(({ state }) => state === "lost").map(({ id }) => id);
 }

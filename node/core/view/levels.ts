@@ -4,11 +4,14 @@
 // member's level is known as soon as the member is. Agents below `MIN_PROTOCOL_LEVEL` are refused (wire/too-old.ts).
 
 import type { ViewMember } from "../frame.ts";
-import type { MemberId, RunSpec } from "../records.ts";
+import type { MemberId, RunRecord, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
 /** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
 export const PROTOCOL_LEVEL = 9;
+
+/** Agents below this level know of absences only in runs that need preparation. */
+export const PLAIN_ABSENCES_LEVEL = 9;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;
@@ -23,6 +26,11 @@ export function levelOf({ incarnation }: Pick<ViewMember, "incarnation">): numbe
 
 export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pick<RunSpec, "level">): boolean {
   return levelOf(agent) >= level;
+}
+
+/** Returns whether a member keeps the record of a run, which it must in order to decide or confirm anything about it. */
+export function canRead(member: Pick<ViewMember, "id" | "incarnation">, { spec, control }: RunRecord): boolean {
+  return canRun(member, spec) && control.unreadable?.some((one) => one.member === member.id) !== true;
 }
 
 /** Returns the members of a view that cannot run a plan. */

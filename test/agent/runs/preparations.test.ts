@@ -19,6 +19,7 @@ function begin(steps) {
     secrets: { read: step("secrets") },
     log: { warn() {} },
     publishedAtMs: () => 0,
+    refusalOf: async () => null,
     ownCodeFor: () => null,
     prepared: (_run, refusal) => told.push(refusal),
   });
@@ -70,6 +71,7 @@ it("an agent neither fetches nor executes a peer's code in the run of its own sc
     setupResults: { async fetch() {} },
     secrets: { async read() {} },
     publishedAtMs: () => 0,
+    refusalOf: async () => null,
     ownCodeFor: () => ({ sha256: "own" }),
     prepared() {},
   });

@@ -49,7 +49,7 @@ it("needs ready members for `minAgents` and for every zone", () => {
 });
 
 it("takes the share of an unready member but not of a silent one, and has that acknowledged", () => {
-  const { poll } = directing(undefined, { startAtMs: NOW, absences: [absent("b")] });
+  const { poll } = directing(scriptPlan(), { startAtMs: NOW, absences: [absent("b")] });
   assert.equal(poll("a"), null);
   assert.deepEqual(poll("ab", { refused: "c" }), {
     absences: [absent("b", 0, NOW + RETURN_LEAD_MS), absent("c", NOW + ABSENCE_LEAD_MS)],

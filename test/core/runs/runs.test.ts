@@ -25,6 +25,27 @@ const idAt = (ms: number, hash = "01234567") => `p-${hash}-${Math.floor(ms / 200
 describe("the run store", () => {
   const RATE = plan(10, 10);
 
+  it("lets a record without an accepted permit neither change a permitted run nor take its room", () => {
+    const permitted = runOf(RATE, NOW + 2000);
+    const unsigned = (id) => ({
+      spec: { ...permitted.spec, id, refusal: "unsigned" },
+      control: firstControl("b", NOW, null),
+    });
+    for (const records of [
+      [permitted, unsigned("r")],
+      [unsigned("r"), permitted],
+    ]) {
+      const runs = new Runs();
+      for (const record of records) runs.merge(record, NOW);
+      assert.deepEqual(runs.get("r"), permitted);
+    }
+    const flooded = new Runs();
+    for (let i = 0; i < 2 * MAX_ACTIVE_RUNS; i++) flooded.merge(unsigned(`u${i}`), NOW);
+    assert.equal(flooded.all().length, PEER_RUNS_FACTOR * MAX_ACTIVE_RUNS);
+    assert.ok(flooded.hasRoomFor("", NOW));
+    assert.equal(flooded.merge(permitted, NOW), permitted);
+  });
+
   it("converges on one spec and start when two agents publish a run at the same moment", () => {
     const mine = runOf(RATE, NOW + 2000);
     const theirs = { spec: { ...mine.spec, author: "b", notAfterMs: 5 }, control: firstControl("b", NOW + 1990, null) };
