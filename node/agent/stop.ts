@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Reply } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { hasEnded, isEnding } from "../core/runs/run-record.ts";
-import { lostHolders } from "../core/runs/unstopped.ts";
+import { lostSenders } from "../core/runs/unstopped.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import type { Shell } from "./runtime/shell.ts";
 
@@ -72,7 +72,7 @@ export async function stopRuns(
     const older = members.filter(({ member }) => machine.levelOf(member.id) < PROTOCOL_LEVEL);
     const needsProof = older.length > 0 && options.isGraceful !== true && unreached.size === 0;
     if (needsProof && !(await endsInTime(confirmed, gather))) for (const { member } of older) unreached.add(member.id);
-    for (const id of lostHolders(record, machine.members, nowMs)) unreached.add(id);
+    for (const id of lostSenders(record, machine, nowMs)) unreached.add(id);
   };
   await Promise.all(checked.map(check));
   const nameOf = (id: MemberId): string => names.get(id) || machine.members.get(id)?.name || id;

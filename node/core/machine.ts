@@ -214,6 +214,12 @@ export class SwarmMachine {
     return this.#membership.agreement.hasQuorum(this.#nowMs);
   }
 
+  /** Returns whether an agent that a view has removed may still be sending its share. */
+  mayHaveLease(id: MemberId): boolean {
+    const { agreement } = this.#membership;
+    return agreement.chain.inEffectAt(this.#nowMs).has(id) || agreement.isHolder(id, this.#nowMs);
+  }
+
   /** Returns the newest console lines that the whole swarm has written in a run, in the order of their times. */
   logs(run: RunId): readonly LogLine[] {
     return this.#phases.logs(run);

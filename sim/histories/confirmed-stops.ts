@@ -5,7 +5,7 @@
 
 import type { Reply } from "../../node/core/events.ts";
 import type { MemberId, RunId } from "../../node/core/records.ts";
-import { lostHolders, unstoppedRuns } from "../../node/core/runs/unstopped.ts";
+import { lostSenders, unstoppedRuns } from "../../node/core/runs/unstopped.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { Partition } from "../network/partitions.ts";
 import type { World } from "../world/world.ts";
@@ -43,7 +43,7 @@ export class ConfirmedStops {
     const known = unstoppedRuns(machine.runs, order, order.atMs);
     const hasQuorum = machine.hasQuorum();
     this.#stop(asked, "all");
-    const mayHold = known.some((run) => lostHolders(machine.runs.get(run)!, machine.members, order.atMs).length > 0);
+    const mayHold = known.some((run) => lostSenders(machine.runs.get(run)!, machine, order.atMs).length > 0);
     if (!hasQuorum || mayHold || asked.isStalled) return;
     let awaited = senders.length + known.length;
     const confirm = (): void => {

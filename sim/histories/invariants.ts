@@ -142,6 +142,8 @@ function isIterations({ drawn }: Run): boolean {
 }
 
 function unknown(run: Run, execution: Execution): Verdict {
+  // Only agents that cannot read the plan are left.
+  if (run.replies.length === 0) return null;
   // A run of another swarm has a summary only if it has results, and a run that waited for its agents may have none.
   if (needsPreparation(run.record.spec) && isLostWithItsSwarm(run, execution)) return null;
   const author = execution.world.find(run.record.spec.author)!;

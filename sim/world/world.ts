@@ -321,7 +321,10 @@ export class World {
     const state = dead?.stableState ?? null;
     const zone = dead?.zone ?? zones[index % zones.length]!;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
-    const clock = new LocalClock(ownSkewMs ?? this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
+    const clock = new LocalClock(
+      ownSkewMs ?? this.#random.between(-skewMs, skewMs),
+      this.#random.between(-driftPpm, driftPpm),
+    );
     const self = {
       id,
       name: id,

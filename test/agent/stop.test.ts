@@ -25,6 +25,7 @@ async function stop({ which = "r", options = {}, reply, gathers = [], control, o
     ),
     memberShares: () => view.map((one) => ({ member: one, state: one.id === swarm.unheard ? "unreachable" : "alive" })),
     levelOf: (id) => (id === swarm.older ? PROTOCOL_LEVEL - 1 : PROTOCOL_LEVEL),
+    mayHaveLease: (id) => id === swarm.leaseholder,
     hasQuorum: () => !swarm.isMinority || view.length === 1,
     runs: { all: () => [{ ...run, control: { ...run.control, ...control } }] },
   };
@@ -66,6 +67,7 @@ for (const [name, swarm, unreached] of [
     ["lost", "forgotten"],
   ],
   ["the members lost during a run that holds", { onMinority: "hold" }, ["lost"]],
+  ["a lost member whose lease may last", { leaseholder: "lost" }, ["lost"]],
   ["a silent member again when it is repeated", { ...REPEATED, gathers: [SILENT] }, ["B"]],
   ["nobody when it is repeated after the end", { ...REPEATED, gathers: [ENDED] }, []],
   ["nobody for the sake of another run", { ...REPEATED, which: "other", gathers: [SILENT] }, []],

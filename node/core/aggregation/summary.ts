@@ -504,16 +504,16 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
   return isWaiting ? "running" : ended;
 }
 
+function leftOutOf(run: RunRecord, members: Members): Set<MemberId> {
+  return new Set(withoutRecord(run, members).map(({ member }) => member));
+}
+
 /**
  * Counts the agents that took part in a run. An agent that left counts as lost if its final report is overdue, because
  * up to a second of its work is missing. After the deadline for final reports (`isClosed`), any agent without one
  * counts as lost, since without a quorum no view can declare that. If this agent has left the run's swarm, only reports
  * are used.
  */
-function leftOutOf(run: RunRecord, members: Members): Set<MemberId> {
-  return new Set(withoutRecord(run, members).map(({ member }) => member));
-}
-
 function agentsOf(
   run: RunRecord,
   members: Members,

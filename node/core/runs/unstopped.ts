@@ -24,12 +24,18 @@ export function unstoppedRuns(runs: Runs, { atMs, isGraceful }: StopOrder, nowMs
     .map(({ spec }) => spec.id);
 }
 
-/** With `onMinority: hold`, a member that the swarm has given up goes on sending if it is only cut off. */
-export function lostHolders(
-  { spec, control }: RunRecord,
-  members: { during(fromMs: number, untilMs: number): readonly MemberRecord[] },
-  nowMs: number,
-): MemberId[] {
-  const holding = spec.plan.onMinority === "hold" ? members.during(control.startAtMs ?? nowMs, nowMs) : [];
-  return holding.filter(({ state }) => state === "lost").map(({ id }) => id);
+interface Swarm {
+  readonly members: { during(fromMs: number, untilMs: number): readonly MemberRecord[] };
+  mayHaveLease(id: MemberId): boolean;
+}
+
+/**
+ * Returns the agents that the swarm has given up, but that go on sending if they are only cut off. They do so until their
+ * lease ends, and with `onMinority: hold` for the whole run.
+ */
+export function lostSenders({ spec, control }: RunRecord, swarm: Swarm, nowMs: number): MemberId[] {
+  return swarm.members
+    .during(control.startAtMs ?? nowMs, nowMs)
+    .filter(({ id, state }) => state === "lost" && (spec.plan.onMinority === "hold" || swarm.mayHaveLease(id)))
+    .map(({ id }) => id);
 }
