@@ -383,6 +383,7 @@ export class Agent {
       startsCold: true,
       checksRuns: this.#config.listen !== null,
       level: PROTOCOL_LEVEL,
+      ceilings: this.#config.ceilings,
       ...(this.#stateFile?.inherited && { inherited: this.#stateFile.inherited }),
     };
   }
@@ -456,7 +457,7 @@ export class Agent {
   async #startPushes(config: CheckedConfig): Promise<void> {
     const { name, node, zone } = config;
     const identity = { name, node, zone, version: ownVersion() };
-    const now = (): number => this.#clock.sampleMs();
+    const now = (): number => this.#clock.sampleMs(this.#shell.machine.clockCorrectionMs());
     const members = () =>
       this.#shell.machine
         .memberShares()

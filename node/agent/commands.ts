@@ -21,7 +21,7 @@ import type { CheckedConfig } from "./config/config.ts";
 import { type Logger } from "./log.ts";
 import { memberViews } from "./member-view.ts";
 import type { PendingLoad } from "./pending-load.ts";
-import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
+import { checkCeilings, checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import { readPlan } from "./read-plan.ts";
 import {
   KEY_REUSED,
@@ -218,6 +218,7 @@ export class Commands {
     ramp?: Omit<Ramp, "from">,
   ): Promise<{ readonly fromMs: number | null }> {
     checkFactor(this.#options.results.recordOf(run), factor, this.#options.operators);
+    checkCeilings(this.#options.results.recordOf(run), { factor, ramp }, this.#clock.nowMs());
     const reply = await this.#shell.request({ kind: "scale", run, factor, ramp, by });
     if (reply.kind === "unknownRun") throw this.#options.results.unknownRun(run);
     if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");

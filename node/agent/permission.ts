@@ -6,10 +6,12 @@ import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
 import { timedPlanOf } from "../core/runs/sequence-record.ts";
+import { plannedExcesses, type Scaled } from "../plan/schedule/ceilings.ts";
 import { factorFor, MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
 import { withoutCode } from "../plan/script-settings.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
+import { CEILING_ADVICE } from "./refusals.ts";
 
 export interface PublishRequest {
   readonly plan: Plan;
@@ -76,6 +78,15 @@ export function checkFactor({ spec }: RunRecord, factor: number, operators: Oper
   const hint =
     "publish a plan with the highest rate you may need, signed by an operator, and scale it down, which needs no key";
   throw new LoadswarmError("KEY_MISSING", `this agent only runs plans that an operator has signed: ${refusal}`, hint);
+}
+
+/** Checks that the rest of a run stays within the ceilings in its record if it is scaled now. Throws RUN_FIXED. */
+export function checkCeilings(run: RunRecord, change: Omit<Scaled, "fromMs">, nowMs: number): void {
+  const scaled = { ...change, fromMs: elapsedMs(run, nowMs) };
+  const [excess] = plannedExcesses(timedPlanOf(run), run.control.ceilings ?? [], scaled);
+  if (excess === undefined) return;
+  const message = `"${run.spec.id}" was not scaled, because it would reach ${excess}`;
+  throw new LoadswarmError("RUN_FIXED", message, CEILING_ADVICE);
 }
 
 /** Returns the factor that brings a run to a number of VUs, or of iterations per second. Throws RUN_FIXED. */

@@ -5,6 +5,7 @@
 
 import type { Snapshot } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
+import type { Ceiling } from "../plan/schedule/ceilings.ts";
 import type { Holds } from "../plan/schedule/moving-vus.ts";
 import type { WithRanges } from "../plan/schedule/pools.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
@@ -46,6 +47,7 @@ export interface SelfDescription {
   readonly checksRuns?: boolean;
   /** The agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
+  readonly ceilings?: readonly Ceiling[];
   /** The state left by a process that was killed during a run. `predecessors` proves which dead agents this agent replaces. */
   readonly inherited?: { readonly state: StableState; readonly predecessors: readonly Predecessor[] };
 }
@@ -87,6 +89,8 @@ export type In =
   | { readonly kind: "refused"; readonly peer: MemberId }
   | { readonly kind: "frame"; readonly from: MemberId; readonly frame: Frame }
   | { readonly kind: "wake" }
+  /** The wall clock has been set, and is now this far ahead of local time. The two are equal when an agent starts. */
+  | { readonly kind: "wallClock"; readonly aheadOfLocalMs: number }
   | {
       readonly kind: "publish";
       readonly token: number;

@@ -44,6 +44,13 @@ export interface PeerStatus {
   readonly longLeaseUntil?: number;
 }
 
+/** At the swarm time `atMs`, a member's wall clock was this far ahead of it. The offset is 0 if the clock is right again. */
+export interface ClockReading {
+  readonly member: MemberId;
+  readonly offsetMs: number;
+  readonly atMs: number;
+}
+
 export interface ViewMember {
   readonly id: MemberId;
   /** Only the member raises its incarnation. A removed member rejoins with a higher one. */
@@ -356,6 +363,7 @@ export interface Frame {
   readonly ballots?: readonly Ballot[];
   readonly suspicions?: readonly Suspicion[];
   readonly echo?: Echo;
+  readonly clocks?: readonly ClockReading[];
   readonly query?: Query;
   readonly queryResponse?: QueryResponse;
   readonly seriesSlice?: SeriesSlice;

@@ -11,6 +11,7 @@ import { Lateness } from "./agreement/failure-detector/lateness.ts";
 import type { TimeoutScale } from "./agreement/failure-detector/slowdown.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
+import { Ceilings, needsMeasuring } from "./control/ceilings.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { Queue } from "./control/queue.ts";
@@ -25,6 +26,7 @@ import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
+import { WallClocks } from "./gossip/wall-clocks.ts";
 import {
   DISSOLVE_MS,
   DISSOLVE_PREPARING_MS,
@@ -46,7 +48,7 @@ import { Restarts } from "./restart/restarts.ts";
 import { Overlaps } from "./results/overlaps.ts";
 import { Results } from "./results/results.ts";
 import { inBatches } from "./runs/batches.ts";
-import { isActive } from "./runs/run-record.ts";
+import { closedAtMs, isActive } from "./runs/run-record.ts";
 import { RunStates } from "./runs/run-states.ts";
 import { Runs } from "./runs/runs.ts";
 import { firstIncarnation, levelOf } from "./view/levels.ts";
@@ -71,6 +73,8 @@ export class SwarmMachine {
   readonly #queue: Queue;
   readonly #quorumGate: QuorumGate;
   readonly #abortMonitor: AbortMonitor;
+  readonly #ceilings: Ceilings;
+  readonly #wallClocks: WallClocks;
   readonly #results: Results;
   readonly #overlaps: Overlaps;
   readonly #runStates: RunStates;
@@ -97,6 +101,7 @@ export class SwarmMachine {
       level = 0,
       inherited,
       node = "",
+      ceilings = [],
       ...description
     } = self;
     this.self = self.id;
@@ -125,6 +130,8 @@ export class SwarmMachine {
       admissionOf: (run) => this.#phases.admissions.of(run),
     });
     this.#abortMonitor = new AbortMonitor(this.runs, this.#membership);
+    this.#ceilings = new Ceilings(ceilings, this.runs);
+    this.#wallClocks = new WallClocks(this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
@@ -144,11 +151,16 @@ export class SwarmMachine {
       clockErrorMs: () => this.#time.errorMs(this.#time.localMs(this.#nowMs)),
     });
     this.#olderPeers = new OlderPeers(this.#membership, this.runs);
-    this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
+    this.#gossip = this.#createGossip();
+  }
+
+  #createGossip(): Gossip {
+    return new Gossip(this.#out, this.#membership, this.#time, {
       activity: () => this.#activity(),
       runsDigest: () => this.runs.digest(),
       lineageRunsDigest: () => this.runs.lineageDigest(),
       sendState: (peer) => this.#sendState(peer),
+      takeClocks: () => this.#wallClocks.takeUpdates(),
     });
   }
 
@@ -204,6 +216,11 @@ export class SwarmMachine {
     return this.#membership.agreement.slowdown;
   }
 
+  /** Returns how far most members' wall clocks are ahead of swarm time, or 0 if no majority is off. */
+  clockCorrectionMs(): number {
+    return this.#wallClocks.ofMajority()?.offsetMs ?? 0;
+  }
+
   /** A newcomer may hear of a run just before the state that lets it join, which does not make two swarms. */
   runsInOtherSwarm(run: RunRecord): boolean {
     return !this.runs.isOurs(run) && (this.#hasHeardState || !this.#membership.agreement.isAlone());
@@ -241,6 +258,7 @@ export class SwarmMachine {
     this.#overlaps.forget(run);
     this.#runStates.forget(run);
     this.#abortMonitor.forget(run);
+    this.#ceilings.forget(run);
     this.#weightController.forget(run);
     this.#phases.forget(run);
     this.#threadStart.forget(run);
@@ -268,6 +286,9 @@ export class SwarmMachine {
         return this.#frame(input.from, this.#olderPeers.incoming(input), localMs);
       case "wake":
         this.#wakeAtMs = NEVER;
+        return "routine";
+      case "wallClock":
+        this.#wallClocks.set(input.aheadOfLocalMs, localMs);
         return "routine";
       case "report":
         this.#report(input.snapshot);
@@ -342,9 +363,14 @@ export class SwarmMachine {
     const published = this.#publisher.publish(input, this.#nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) {
       this.#phases.published(published.run, input.leadMs ?? 0);
-      this.#assignments.announce([this.#withAction(published.run, "started", input.by)]);
+      this.#assignments.announce([this.#withAction(this.#withCeilings(published.run), "started", input.by)]);
     }
     this.#out.reply(input.token, published);
+  }
+
+  #withCeilings(run: RunRecord): RunRecord {
+    const lowered = this.#ceilings.lowered(run);
+    return lowered === run ? run : (this.runs.merge(lowered, this.#nowMs) ?? run);
   }
 
   #withAction(run: RunRecord, kind: Action["kind"], by: string | undefined): RunRecord {
@@ -403,6 +429,7 @@ export class SwarmMachine {
     if (peer !== undefined && this.#originOf(peer, frame, localMs) === "ownLineage" && frame.peerStatus !== undefined) {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
       if (this.#membership.hear(frame, from, this.#nowMs) === "untrusted") this.untrustedFrames++;
+      if (frame.clocks !== undefined) this.#wallClocks.hear(frame.clocks, from, this.#nowMs);
     }
     // Accept frames from a closed link too. After a pause, a leaver's last frames may be read after its link has
     // closed, and they may hold the only copy of the view that removes it.
@@ -433,15 +460,37 @@ export class SwarmMachine {
     const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return "elsewhere";
     // We already know the new swarm's runs, or get them from this frame.
-    this.runs.lineage = lineage.id;
-    this.#time.adopt(peerStatus.sentAtMs, localMs);
-    this.#nowMs = this.#time.swarmMs(localMs);
-    this.#dueMs = Number.NEGATIVE_INFINITY;
-    this.#window = Number.NEGATIVE_INFINITY;
-    this.#out.push({ kind: "clock", offsetMs: this.#time.offsetMs });
-    this.#assignments.assignAll(this.#nowMs);
+    this.#enterLineage(peerStatus.sentAtMs, localMs);
     if (isNonMember) this.#assignments.sendRuns(peer.id);
     return this.#gossip.received(peer, frame, localMs);
+  }
+
+  /** Takes the time of the swarm that this agent has just switched to or founded. */
+  #enterLineage(nowMs: number, localMs: number): void {
+    this.#time.adopt(nowMs, localMs);
+    this.#nowMs = this.#time.swarmMs(localMs);
+    this.#window = Number.NEGATIVE_INFINITY;
+    this.#wallClocks.turn(localMs, this.#nowMs);
+    this.#out.push({ kind: "clock", offsetMs: this.#time.offsetMs });
+    this.#sharesChanged();
+  }
+
+  /**
+   * Corrects swarm time if most wall clocks agree on another. Leases and views depend on a swarm's time, so it never
+   * steps. One member founds a new swarm with the right time instead, which the others join unless they have a run.
+   */
+  #followWallClocks(localMs: number): void {
+    this.#wallClocks.turn(localMs, this.#nowMs);
+    const reading = this.#wallClocks.ofMajority();
+    if (reading?.member !== this.self || this.#membership.own().state !== "alive") return;
+    const { agreement } = this.#membership;
+    const rightMs = this.#nowMs + reading.offsetMs;
+    // A run that has not ended by the earlier of the two times would seem active again after a step back.
+    const earlierMs = Math.min(this.#nowMs, rightMs);
+    const isBusy = this.runs.hasWork(earlierMs) || this.runs.all().some((run) => earlierMs < closedAtMs(run));
+    if (isBusy || this.#quorumGate.nextLocalMs() !== NEVER || !agreement.hasQuorum(this.#nowMs)) return;
+    this.#membership.foundAnew(rightMs, Math.min(agreement.lineage.bornMs - 1, rightMs));
+    this.#enterLineage(rightMs, localMs);
   }
 
   /**
@@ -515,6 +564,7 @@ export class SwarmMachine {
     const window = windowOf(this.#nowMs);
     if (window <= this.#window) return;
     this.#window = window;
+    this.#followWallClocks(localMs);
     if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), MAX_ROUND_TRIP_MS);
     this.#emitResplit();
     this.#noteLease(localMs);
@@ -542,9 +592,7 @@ export class SwarmMachine {
       else this.#out.reply(input.token, { kind: "noQuorum" });
     }
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));
-    for (const run of this.#abortMonitor.due(this.#nowMs))
-      if (!this.#results.shouldSkipGather(run.spec.id, this.#nowMs))
-        this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
+    this.#monitorRuns();
     this.#queue.turn(this.#nowMs);
     this.#phases.turn(this.#nowMs);
     const wasAtMs = this.#leaving.atMs();
@@ -566,6 +614,7 @@ export class SwarmMachine {
     this.#dueMs = Math.min(
       this.#results.nextMs(),
       this.#abortMonitor.nextDueMs(this.#nowMs),
+      this.#ceilings.nextMs(this.#nowMs),
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
       handovers.nextMs(this.#nowMs),
@@ -575,6 +624,18 @@ export class SwarmMachine {
       this.#phases.nextMs(),
       this.#time.swarmMs(this.#quorumGate.nextLocalMs()),
     );
+  }
+
+  #monitorRuns(): void {
+    // Every agent makes these changes for itself, so they go over the links like a peer's, and are not broadcast.
+    const runs = this.#ceilings.changes(this.#nowMs);
+    if (runs.length > 0) this.#assignments.take({ runs }, this.self, this.#nowMs);
+    for (const run of this.#abortMonitor.due(this.#nowMs)) {
+      if (this.#results.shouldSkipGather(run.spec.id, this.#nowMs)) continue;
+      // Ceilings are judged by the time series. Tables that count as fresh let the members merge their series.
+      const tablesAtMs = this.#nowMs - run.control.startAtMs!;
+      this.#results.gather(run, needsMeasuring(run), this.#nowMs, tablesAtMs).forAbortMonitor = true;
+    }
   }
 
   /** Emits the `resplit` event when the load is actually redivided, not when the change is agreed. */

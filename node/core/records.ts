@@ -1,5 +1,6 @@
 // Defines the member and run records that agents replicate. Times are in swarm time, as in events.ts.
 
+import type { Ceiling } from "../plan/schedule/ceilings.ts";
 import type { Factor } from "../plan/schedule/scaling.ts";
 import type { Stripe } from "../plan/schedule/stripe.ts";
 import type { Phase, Plan } from "../plan/types.ts";
@@ -107,6 +108,8 @@ export interface RunControl {
   readonly decisions?: readonly Decision[];
   /** Who has started, stopped or scaled the run. Omitted if nobody is known. */
   readonly actions?: readonly Action[];
+  /** The lowest ceilings of the agents that know the run. Omitted if they have none. No digest covers them. */
+  readonly ceilings?: readonly Ceiling[];
 }
 
 export const ACTION_KINDS = ["started", "stopped", "scaled"] as const;
@@ -145,6 +148,8 @@ export interface Abort {
   readonly reason: string;
   /** Set if the script did not ask for the abort: a VU's init code threw, or the script's process kept crashing. */
   readonly exception?: true;
+  /** Set if the run has passed a ceiling, or was about to. The cause is then `unready`. */
+  readonly ceiling?: true;
 }
 
 /** One attempt at setup or teardown. The run's coordinator (`Director`) sets `member`, and that member adds `result`. */

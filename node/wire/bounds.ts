@@ -24,6 +24,7 @@ import { MAX_TAGS } from "../metrics/series/series.ts";
 import { MAX_SLOWEST } from "../metrics/series/traces.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { LIMITS as PLAN_LIMITS } from "../plan/defaults.ts";
+import { CEILING_KINDS } from "../plan/schedule/ceilings.ts";
 import { MAX_FACTORS, MAX_RAMPED_SCENARIOS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
 import { NUMBERS_PER_RANGE } from "./handover.ts";
@@ -62,6 +63,7 @@ export const MAX_NUMBERS = 4_000_000;
  */
 export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.members": MEMBERS_KEPT,
+  "Frame.clocks": MEMBERS_KEPT,
   "Frame.runs": 200,
   "Frame.unreadable": 1,
   "Run.origins": PLAN_LIMITS.targets,
@@ -75,6 +77,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.fromMs": MAX_ABSENCES,
   "Absences.untilMs": MAX_ABSENCES,
   "Control.actions": MAX_ACTIONS,
+  "Control.ceilings": CEILING_KINDS.length,
   "Control.decisions": MAX_DECISIONS,
   "Control.starts": PLAN_LIMITS.scenarios,
   // Each `Miss` is encoded as five numbers.

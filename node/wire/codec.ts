@@ -30,6 +30,7 @@ import {
   baseOf,
   chainFromWire,
   chainToWire,
+  clockFromWire,
   commitFromWire,
   commitToWire,
   echoFromWire,
@@ -54,6 +55,7 @@ const DECODERS = Object.entries({
   ballots: ballotFromWire,
   suspicions: suspicionFromWire,
   echo: echoFromWire,
+  clocks: clockFromWire,
   commits: commitFromWire,
   chain: chainFromWire,
   forgotten: forgottenFromWire,
@@ -99,6 +101,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     ballots: frame.ballots?.map((ballot) => ballotToWire(ballot, base)),
     suspicions: frame.suspicions?.map(suspicionToWire),
     echo: frame.echo,
+    clocks: frame.clocks,
     commits: frame.commits?.map((commit) => commitToWire(commit, base)),
     chain: frame.chain && chainToWire(frame.chain, base),
   } satisfies Record<Exclude<keyof Frame, "skipped">, unknown>);

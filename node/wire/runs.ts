@@ -6,6 +6,7 @@ import { ACTION_KINDS, type RunControl, type RunRecord, type RunSpec } from "../
 import { MAX_UNREADABLE_REASON_LENGTH } from "../core/runs/unreadable-record.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
+import { CEILING_KINDS, lowestOf } from "../plan/schedule/ceilings.ts";
 import { areRampsBounded, MAX_FACTOR, type Ramp, SPAWN_RATES, whyNotScaled } from "../plan/schedule/scaling.ts";
 import { planAtLevel } from "../plan/schedule/vu-placement.ts";
 import type { Plan } from "../plan/types.ts";
@@ -61,10 +62,11 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   const decisions = control.decisions?.map(decisionToWire);
   const actions = control.actions?.map((one) => ({ ...one, kind: ACTION_KINDS.indexOf(one.kind) }));
   const unreadable = control.unreadable?.map(({ member, reason }) => ({ id: member, reason }));
+  const ceilings = control.ceilings?.map((one) => ({ ...one, kind: CEILING_KINDS.indexOf(one.kind) }));
   return {
     ...sent,
     ...marked,
-    control: { ...control, stopReason, decisions, actions, unreadable, ...phasesToWire(control) },
+    control: { ...control, stopReason, decisions, actions, unreadable, ceilings, ...phasesToWire(control) },
   };
 }
 
@@ -140,6 +142,11 @@ function controlFromWire(wire: Loose): RunControl {
   const unreadable = messages(wire, "unreadable")
     .map(unreadableFromWire)
     .map(({ run: member, reason }) => ({ member, reason }));
+  const ceilings = messages(wire, "ceilings").map((one) => ({
+    kind: choice(one, "kind", CEILING_KINDS),
+    limit: number(one, "limit", Number.MIN_VALUE, Number.MAX_VALUE),
+    agent: identifier(one, "agent"),
+  }));
   return {
     sequence: count(wire, "sequence"),
     author: identifier(wire, "author"),
@@ -154,6 +161,7 @@ function controlFromWire(wire: Loose): RunControl {
     ...(decisions.length > 0 && { decisions }),
     ...(actions.length > 0 && { actions }),
     ...(unreadable.length > 0 && { unreadable }),
+    ...(ceilings.length > 0 && { ceilings: lowestOf(ceilings) }),
     ...phasesFromWire(wire, stopReason === "aborted"),
   };
 }

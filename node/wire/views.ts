@@ -7,6 +7,7 @@ import type {
   Adoption,
   Ballot,
   Chain,
+  ClockReading,
   Commit,
   Echo,
   Frame,
@@ -113,6 +114,11 @@ export function suspicionFromWire(wire: Loose): Suspicion {
     version: count(wire, "version"),
     kind: choice(wire, "kind", KINDS),
   };
+}
+
+export function clockFromWire(wire: Loose): ClockReading {
+  const offsetMs = number(wire, "offsetMs", -Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
+  return { member: identifier(wire, "member"), offsetMs, atMs: timeMs(wire, "atMs") };
 }
 
 export function echoFromWire(wire: Loose): Echo {

@@ -225,6 +225,23 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
     ],
   },
   "a stop by a person": { runs: [{ ...STOPPED, control: { ...STOPPED.control, stopReason: "stopped" } }] },
+  "a run that a ceiling has stopped": {
+    runs: [
+      {
+        ...STOPPED,
+        control: {
+          ...STOPPED.control,
+          stopReason: "aborted",
+          abort: { cause: "unready", reason: "why", ceiling: true },
+          ceilings: [
+            { kind: "rate", limit: 0.5, agent: "a" },
+            { kind: "duration", limit: 60_000, agent: "b" },
+          ],
+        },
+      },
+    ],
+  },
+  clocks: { clocks: [{ member: "a", offsetMs: -180_000.5, atMs: NOW }] },
   reports: { reports: [REPORT, { ...REPORT, since: 0 }] },
   query: {
     query: {

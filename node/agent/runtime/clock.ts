@@ -2,13 +2,14 @@
 
 import { monotonicMs } from "../../timing/clock.ts";
 
-/** If the wall clock is this far ahead of local and swarm time, either someone set it or the machine was suspended. */
-const SLEPT_MS = 10_000;
+/** Smaller steps of the wall clock are ignored. With a lower value, a pause between two readings would look like one. */
+const MIN_WALL_STEP_MS = 500;
 
 export class SwarmClock {
   /** Local time minus monotonic time. It is fixed at startup, so later jumps of the wall clock have no effect. */
   readonly baseMs: number = performance.timeOrigin + performance.now() - monotonicMs();
   #offsetMs = 0;
+  #wallAheadMs = 0;
 
   /** Returns this machine's local time in milliseconds since the epoch. */
   localMs(): number {
@@ -21,13 +22,20 @@ export class SwarmClock {
   }
 
   /**
-   * Returns the timestamp for metric samples. This is normally swarm time. If the machine has slept and no peer has
-   * corrected swarm time yet, it is the wall clock instead, because receivers reject samples that are too old.
+   * Returns the timestamp for metric samples. `correctionMs` is how far most members' wall clocks are ahead of swarm time,
+   * as after their machine has slept. Swarm time follows only between runs, but receivers reject samples that are too old.
+   * Samples never step back early, because receivers reject those that are out of order too.
    */
-  sampleMs(): number {
-    const wallMs = Date.now();
-    const hasSlept = wallMs - Math.max(this.localMs(), this.nowMs()) > SLEPT_MS;
-    return hasSlept ? wallMs : this.nowMs();
+  sampleMs(correctionMs: number): number {
+    return this.nowMs() + Math.max(0, correctionMs);
+  }
+
+  /** If the wall clock has been set since the last call, returns how far it is ahead of local time. Otherwise returns null. */
+  takeWallStep(): number | null {
+    const aheadMs = Date.now() - this.localMs();
+    if (Math.abs(aheadMs - this.#wallAheadMs) < MIN_WALL_STEP_MS) return null;
+    this.#wallAheadMs = aheadMs;
+    return aheadMs;
   }
 
   /** Sets the offset from local time to swarm time. The offset starts at 0. */

@@ -263,6 +263,8 @@ export class Shell implements NetworkEvents {
     }
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.input({ kind: "wake" });
+    const aheadOfLocalMs = this.#options.clock.takeWallStep();
+    if (aheadOfLocalMs !== null) this.input({ kind: "wallClock", aheadOfLocalMs });
   };
 }
 

@@ -1,6 +1,6 @@
 // Ends a run before its planned end: if an `abortOnFail` threshold fails, if all of its fixed iterations have completed,
-// or if the allow-list refuses all its requests. The first members in hash order are the run's monitors. Each checks
-// every two seconds, and any one of them can end the run.
+// if its measured load passes a ceiling, or if the allow-list refuses all its requests. The first members in hash order are
+// the run's monitors. Each checks every two seconds, and any one of them can end the run.
 
 import { MAX_REFUSALS } from "../../metrics/results.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
@@ -12,7 +12,9 @@ import { amended, endAtMs, hasEnded, isActive, isDraining, startMsOf } from "../
 import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
+import { levelOf } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
+import { CEILINGS_LEVEL, measuredAbort, needsMeasuring } from "./ceilings.ts";
 
 /** For this long after the end, no threshold aborts a run. With less, a run that ends as planned could count as aborted. */
 const FINAL_REPORTS_MS = 1000;
@@ -22,6 +24,8 @@ export class AbortMonitor {
   readonly #membership: Membership;
   /** For each run, the swarm time of this agent's next check. */
   readonly #nextCheckMs = new Map<RunId, number>();
+  /** The runs that have sent a request, so that the allow-list cannot have refused them all. */
+  readonly #sending = new Set<RunId>();
 
   constructor(runs: Runs, membership: Membership) {
     this.#runs = runs;
@@ -36,10 +40,9 @@ export class AbortMonitor {
     const due: RunRecord[] = [];
     for (const run of this.#monitored(nowMs)) {
       const startAtMs = startMsOf(run);
-      const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + ABORT_CHECK_EVERY_MS;
-      if (nowMs < next) continue;
+      if (nowMs < this.#dueMs(run)) continue;
       // Refusals usually show at once, so a run that is checked only for them is checked ever more rarely.
-      const pauseMs = mayEndEarly(run.spec.plan) ? 0 : (nowMs - startAtMs) / 2;
+      const pauseMs = mayEndEarly(run) ? 0 : (nowMs - startAtMs) / 2;
       this.#nextCheckMs.set(run.spec.id, nowMs + Math.max(ABORT_CHECK_EVERY_MS, pauseMs));
       if (this.isMonitor(run.spec.id)) due.push(run);
     }
@@ -49,7 +52,7 @@ export class AbortMonitor {
   nextDueMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const run of this.#monitored(nowMs)) {
-      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? startMsOf(run) + ABORT_CHECK_EVERY_MS);
+      next = Math.min(next, this.#dueMs(run));
     }
     return next;
   }
@@ -72,8 +75,7 @@ export class AbortMonitor {
         elapsedMs >= (run.spec.plan.warmUpMs ?? 0) + threshold.delayAbortEvalMs &&
         summary.thresholds[index]?.ok === false,
     );
-    const { plan } = run.spec;
-    if (hasRequests(summary) && !mayEndEarly(plan)) this.#nextCheckMs.set(run.spec.id, Number.POSITIVE_INFINITY);
+    if (hasRequests(summary)) this.#sending.add(run.spec.id);
     const isFinished =
       summary.state === "finished" ||
       summary.phase === "teardown" ||
@@ -81,11 +83,18 @@ export class AbortMonitor {
     const { self } = this.#membership;
     // A finished run has nothing left to abort, even if a threshold fails.
     if (isFinished) return amended(run, { stopAtMs: nowMs, stopReason: "finished" }, self);
+    const overCeiling = isAfterEnd ? null : measuredAbort(run, summary, nowMs);
+    if (overCeiling !== null) return amended(run, overCeiling, self);
     return failed ? amended(run, { stopAtMs: nowMs, stopReason: "aborted", interruptedAtMs: nowMs }, self) : null;
   }
 
   forget(run: RunId): void {
     this.#nextCheckMs.delete(run);
+    this.#sending.delete(run);
+  }
+
+  #dueMs(run: RunRecord): number {
+    return this.#nextCheckMs.get(run.spec.id) ?? startMsOf(run) + ABORT_CHECK_EVERY_MS;
   }
 
   #monitored(nowMs: number): RunRecord[] {
@@ -95,7 +104,7 @@ export class AbortMonitor {
       // As in k6, a threshold also aborts the iterations that outlast the planned end.
       if (!isActive(run, nowMs))
         return plan.thresholds.some(({ abortOnFail }) => abortOnFail) && isDraining(run, nowMs);
-      return plan.hasCode || mayEndEarly(plan);
+      return mayEndEarly(run) || (plan.hasCode && !this.#sending.has(run.spec.id));
     });
   }
 
@@ -103,7 +112,8 @@ export class AbortMonitor {
   isMonitor(run: RunId): boolean {
     const record = this.#runs.get(run);
     if (record === undefined) return false;
-    const ids = this.#membership.agreement.ableMembers(record).map(({ id }) => id);
+    const level = needsMeasuring(record) ? CEILINGS_LEVEL : 0;
+    const ids = this.#membership.agreement.ableMembers(record).flatMap((one) => (levelOf(one) >= level ? one.id : []));
     return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#membership.self);
   }
 }
@@ -112,9 +122,9 @@ function hasRequests({ requests, warmUp }: Summary): boolean {
   return requests.total + (warmUp?.requests ?? 0) > 0;
 }
 
-function mayEndEarly(plan: Plan): boolean {
-  const { thresholds, scenarios } = plan;
-  if (plan.mayEndEarly) return true;
+function mayEndEarly(run: RunRecord): boolean {
+  const { thresholds, scenarios } = run.spec.plan;
+  if (run.spec.plan.mayEndEarly || needsMeasuring(run)) return true;
   return (
     thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
   );

@@ -2,7 +2,7 @@
 // update.
 
 import type { TimeoutScale } from "../agreement/failure-detector/slowdown.ts";
-import type { Frame, PeerStatus } from "../frame.ts";
+import type { ClockReading, Frame, PeerStatus } from "../frame.ts";
 import {
   APART_KEPT,
   FLUSH_LATE_FACTOR,
@@ -38,6 +38,8 @@ export interface Deps {
   lineageRunsDigest(): number;
   /** Sends this agent's full state to a peer. */
   sendState(peer: MemberId): void;
+  /** Returns the readings of wall clocks that have not been gossiped yet. */
+  takeClocks(): readonly ClockReading[];
 }
 
 /** `Gossip` keeps its times on the local clock, which does not jump when the agent adopts another swarm's time. */
@@ -374,7 +376,8 @@ export class Gossip {
     this.#lateBeforeMs = this.#lateMs;
     this.#lateMs = 0;
     const peerStatus = this.peerStatus(localMs);
-    const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs) };
+    const clocks = this.#deps.takeClocks();
+    const frame: Frame = { peerStatus, ...this.#takeUpdates(localMs), ...(clocks.length > 0 && { clocks }) };
     const statusOnly: Frame = { peerStatus };
     // Non-members are not sent ballots. They learn the outcome from the commit.
     const { ballots, ...withoutBallots } = frame;

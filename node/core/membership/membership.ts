@@ -394,16 +394,21 @@ export class Membership {
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
     const waitMs = this.#agreement.slowdown.scale(DISSOLVE_MS, "capped");
     if (isBound || mayJoin || nowMs < this.#majorityMs + waitMs || this.own().state === "left") return changed;
-    this.#majorityMs = nowMs;
-    this.#forgetLineage();
-    this.hasRequestedJoin = true;
-    this.#agreement = this.#found(nowMs);
-    this.#agreement.turn(nowMs, nowMs);
-    this.#neighbours.choose(this.#agreement.view);
+    this.foundAnew(nowMs, nowMs);
     return true;
   }
 
-  #found(nowMs: number): Agreement {
+  /** Leaves this swarm and founds another. Idle agents join whichever of the two has the earlier `bornMs`. */
+  foundAnew(nowMs: number, bornMs: number): void {
+    this.#majorityMs = nowMs;
+    this.#forgetLineage();
+    this.hasRequestedJoin = true;
+    this.#agreement = this.#found(nowMs, bornMs);
+    this.#agreement.turn(nowMs, nowMs);
+    this.#neighbours.choose(this.#agreement.view);
+  }
+
+  #found(nowMs: number, bornMs = nowMs): Agreement {
     const window = windowOf(nowMs);
     this.#renew({ view: 1, fromMs: startOf(window), untilMs: NEVER });
     const member = {
@@ -412,7 +417,7 @@ export class Membership {
       weight: weightOf(this.own()),
       fromWindow: window,
     };
-    const lineage = newLineage(this.self, ++this.#foundings, nowMs);
+    const lineage = newLineage(this.self, ++this.#foundings, bornMs);
     const chain = new Chain(AgreedView.of({ number: 1, fromWindow: window, members: [member] }));
     this.#pendingChanges.follow(chain);
     return this.#newAgreement(lineage, chain, nowMs);

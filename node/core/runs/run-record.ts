@@ -1,6 +1,7 @@
 // Provides pure functions on a run record: when its load ends, and how two versions of it merge.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { ceilingText, lowestOf } from "../../plan/schedule/ceilings.ts";
 import { durationMs, lastStartMs, maxDurationMs } from "../../plan/schedule/duration.ts";
 import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -40,7 +41,15 @@ export function mergeControl(a: RunControl, b: RunControl): RunControl {
     assert((merged.startAtMs ?? Infinity) <= (startAtMs ?? Infinity), "a merge never postpones the start of a run");
     assert((merged.stopAtMs ?? Infinity) <= (stopAtMs ?? Infinity), "a merge never postpones or undoes a stop");
   }
-  return withUnreadable(withActions(withInterruption(merged, a, b), a.actions, b.actions), a, b);
+  return withUnreadable(withActions(withCeilings(withInterruption(merged, a, b), a, b), a.actions, b.actions), a, b);
+}
+
+function withCeilings(
+  control: RunControl,
+  { ceilings: a = [] }: RunControl,
+  { ceilings: b = [] }: RunControl,
+): RunControl {
+  return a.length + b.length === 0 ? control : { ...control, ceilings: lowestOf([...a, ...b]) };
 }
 
 function withInterruption(control: RunControl, a: RunControl, b: RunControl): RunControl {
@@ -85,7 +94,8 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
   const textOf = ({ stopReason, abort }: RunControl): string => `${stopReason} ${abort?.cause} ${abort?.reason}`;
-  if (textOf(a) === textOf(b)) return b.abort?.exception && !a.abort?.exception ? b : a;
+  const isFlagged = ({ abort }: RunControl): boolean => (abort?.exception ?? abort?.ceiling) === true;
+  if (textOf(a) === textOf(b)) return isFlagged(b) && !isFlagged(a) ? b : a;
   return textOf(a) < textOf(b) ? a : b;
 }
 
@@ -105,6 +115,8 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     unreadableText(a) === unreadableText(b) &&
     decisionsText(a) === decisionsText(b) &&
     a.abort?.exception === b.abort?.exception &&
+    a.abort?.ceiling === b.abort?.ceiling &&
+    a.ceilings?.map(ceilingText).join() === b.ceilings?.map(ceilingText).join() &&
     a.setup?.result?.timedOut === b.setup?.result?.timedOut &&
     a.teardown?.result?.timedOut === b.teardown?.result?.timedOut
   );

@@ -22,7 +22,7 @@ function setUp(t: TestContext, react: (input: In) => Effect[] = () => [], more =
     void calls.push(`${what} ${JSON.stringify(value) ?? String(value)}`);
   const inputs: { readonly input: In; readonly localMs: number }[] = [];
   const local = { nowMs: 1000 };
-  const clock = { localMs: () => local.nowMs, nowMs: () => local.nowMs + 77 } as SwarmClock;
+  const clock = { localMs: () => local.nowMs, nowMs: () => local.nowMs + 77, takeWallStep: () => null } as SwarmClock;
   const network: Network = {
     ...SOLO,
     send: (to, frame) => record("send")({ to: to.id, frame }),

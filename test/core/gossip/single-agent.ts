@@ -38,6 +38,7 @@ export class GossipFixture {
       runsDigest: () => this.runsDigest,
       lineageRunsDigest: () => this.runsDigest,
       sendState: (peer) => this.stateSentTo.push(peer),
+      takeClocks: () => [],
     });
     this.membership.turn(NOW, NOW, true);
     this.membership.takeUpdates();

@@ -1,0 +1,120 @@
+// Holds every run to the lowest ceilings of the swarm's agents.
+//
+// Each agent writes its ceilings into a run's record if they are lower than those there. Every agent then aborts the run
+// if its plan or its length passes one. The run's abort monitors do so for the load that only the results can show.
+
+import {
+  type Ceiling,
+  ceilingText,
+  excessText,
+  hasUnknownRate,
+  lowestOf,
+  plannedExcesses,
+} from "../../plan/schedule/ceilings.ts";
+import { NEVER } from "../limits.ts";
+import type { RunControl, RunId, RunRecord } from "../records.ts";
+import { endAtMs } from "../runs/run-record.ts";
+import type { Runs } from "../runs/runs.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
+import type { Summary } from "../summary-type.ts";
+
+/** Agents below this protocol level do not know the ceilings in a run's record. */
+export const CEILINGS_LEVEL = 9;
+/** A measured rate is the mean of this many seconds. With fewer, VUs that start together would stop a slow run. */
+const RATE_SECONDS = 5;
+/** A measured rate may be this much above the ceiling. With less, late starts would stop a run that is just at it. */
+const RATE_TOLERANCE = 1.05;
+/** The VUs must be too many for this many seconds. In a single one, VUs that move between agents may count twice. */
+const VUS_SECONDS = 2;
+
+export class Ceilings {
+  readonly #own: readonly Ceiling[];
+  readonly #runs: Runs;
+  /** For each run, the ceilings and the scaling with which its plan was last checked. */
+  readonly #checked = new Map<RunId, string>();
+
+  constructor(own: readonly Ceiling[], runs: Runs) {
+    this.#own = own;
+    this.#runs = runs;
+  }
+
+  /** Returns the run with those of this agent's ceilings that are lower than its own. */
+  lowered(run: RunRecord): RunRecord {
+    const { ceilings = [] } = run.control;
+    const lower = this.#own.filter(
+      ({ kind, limit }) => limit < (ceilings.find((one) => one.kind === kind)?.limit ?? Infinity),
+    );
+    if (lower.length === 0) return run;
+    return { ...run, control: { ...run.control, ceilings: lowestOf([...ceilings, ...lower]) } };
+  }
+
+  /** Returns the active runs that get lower ceilings or are aborted now. */
+  changes(nowMs: number): RunRecord[] {
+    return this.#runs.active(nowMs).flatMap((known) => {
+      const run = this.lowered(known);
+      const abort = this.#abortOf(run, nowMs);
+      if (abort !== null) return { ...run, control: { ...run.control, ...abort } };
+      return run === known ? [] : run;
+    });
+  }
+
+  nextMs(nowMs: number): number {
+    return Math.min(...this.#runs.active(nowMs).map(cutAtMs));
+  }
+
+  forget(run: RunId): void {
+    this.#checked.delete(run);
+  }
+
+  #abortOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {
+    const { ceilings, scaling, startAtMs, stopAtMs } = run.control;
+    if (ceilings === undefined || stopAtMs !== null) return null;
+    // All agents write the same time and reason, so their records do not compete.
+    if (nowMs >= cutAtMs(run))
+      return abortedAt(cutAtMs(run), `the run had not ended at ${ceilingText(durationOf(run)!)}`);
+    const key = `${ceilings.map(ceilingText).join()} ${scaling?.orderedAtMs}`;
+    if (this.#checked.get(run.spec.id) === key) return null;
+    this.#checked.set(run.spec.id, key);
+    const { fromMs, ...last } = scaling?.factors.at(-1) ?? { fromMs: 0, factor: 1 };
+    const scaled = { ...last, fromMs: Math.max(fromMs, nowMs - (startAtMs ?? nowMs)) };
+    const [excess] = plannedExcesses(timedPlanOf(run), ceilings, scaled);
+    return excess === undefined ? null : abortedAt(nowMs, `the run asks for ${excess}`);
+  }
+}
+
+/** Returns whether only the run's results can show that it passes one of its ceilings. */
+export function needsMeasuring({ spec, control: { ceilings = [] } }: RunRecord): boolean {
+  return ceilings.some(({ kind }) => kind === "vus" || (kind === "rate" && hasUnknownRate(spec.plan)));
+}
+
+/** Returns the abort of a run whose last seconds have passed a ceiling, or null. */
+export function measuredAbort(run: RunRecord, summary: Summary, nowMs: number): Partial<RunControl> | null {
+  const { current, recent, series } = summary;
+  if (current === undefined) return null;
+  const seconds = (recent ?? series).filter(({ t }) => t <= current.t);
+  const rate = seconds.slice(-RATE_SECONDS).reduce((sum, { started }) => sum + started, 0) / RATE_SECONDS;
+  const vus = seconds.length < VUS_SECONDS ? 0 : Math.min(...seconds.slice(-VUS_SECONDS).map(({ vus = 0 }) => vus));
+  for (const ceiling of run.control.ceilings ?? []) {
+    const { kind, limit } = ceiling;
+    if (kind === "rate" && hasUnknownRate(run.spec.plan) && rate > limit * RATE_TOLERANCE)
+      return abortedAt(nowMs, `the run reached at least ${excessText(Number(rate.toFixed(1)), ceiling)}`);
+    if (kind === "vus" && Math.round(vus) > limit)
+      return abortedAt(nowMs, `the run reached ${excessText(Math.round(vus), ceiling)}`);
+  }
+  return null;
+}
+
+function durationOf({ control }: RunRecord): Ceiling | undefined {
+  return control.ceilings?.find(({ kind }) => kind === "duration");
+}
+
+/** Returns when the ceiling on the duration ends a run, or Infinity if the run ends by itself until then. */
+function cutAtMs(run: RunRecord): number {
+  const atMs = (run.control.startAtMs ?? NEVER) + (durationOf(run)?.limit ?? NEVER);
+  return atMs < endAtMs(run) ? atMs : NEVER;
+}
+
+/** The cause is one that release 0.9 knows, because its agents refuse a frame with any other. */
+function abortedAt(stopAtMs: number, reason: string): Partial<RunControl> {
+  return { stopAtMs, stopReason: "aborted", abort: { cause: "unready", reason, ceiling: true } };
+}
