@@ -334,6 +334,8 @@ export const THRESHOLD_RESULT = v.object({
   value: v.nullable(v.number()),
   /** Set if the threshold's selector matched nothing. `value` is then null, or 0 for a counter. */
   noData: flag,
+  /** Set if the results of the threshold's window have aborted the run. `value` is then that of the window. */
+  windowSeconds: optional(amount),
   /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level: optional(v.literal("warn")),
 });

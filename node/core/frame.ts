@@ -217,14 +217,19 @@ export type StartQuestion =
 
 /**
  * What a poll asks about a run. "threads" makes members start their load threads, and asks whether they are still starting.
- * "turn" asks whether a queued run may begin.
+ * "turn" asks whether a queued run may begin. "window" asks for the latest results instead of a yes, and its time makes it a
+ * new question.
  */
-export type Question = StartQuestion | { readonly kind: "threads" } | { readonly kind: "turn" };
+export type Question =
+  | StartQuestion
+  | { readonly kind: "threads" }
+  | { readonly kind: "turn" }
+  | { readonly kind: "window"; readonly atMs: number };
 
 export interface Query {
   readonly id: number;
   readonly run: RunId;
-  /** A query with a question is a poll. Its responses have no results, and `ready` lists the members that say yes. */
+  /** A query with a question is a poll. Its responses have no reports, and `ready` lists the members that say yes. */
   readonly question?: Question;
   /** The reports of departed members that the sender already has. It wants only newer ones. */
   readonly have: readonly { readonly member: MemberId; readonly sequence: number }[];

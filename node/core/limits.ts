@@ -505,6 +505,21 @@ export const SETTLED_MS = 5000;
  */
 export const ABORT_CHECK_EVERY_MS = 2000;
 
+/** The timing of thresholds with a window (control/window-monitor.ts). */
+export const ABORT_WINDOW = {
+  /** A monitor waits this long for silent members. A higher value would delay an abort whenever an agent is lost. */
+  maxWaitMs: 700,
+  /** An engine reports once a second, within this much of its time. One that is silent for longer has finished. */
+  jitterMs: 500,
+  maxReportAgeMs: 2000,
+  /** A member keeps this many readings for each threshold, so a long window is up to this part of itself too long. */
+  maxEntries: 60,
+  /** A shorter pause does not count as an absence, or a busy generator could never abort its run. */
+  minAbsenceMs: 3000,
+  /** The requests of an absence may end this long after it, which is the default timeout. */
+  lateResultsMs: 60_000,
+} as const;
+
 /** This many members monitor each run's `abortOnFail` thresholds, and any one of them can abort the run. */
 export const ABORT_MONITORS = 3;
 

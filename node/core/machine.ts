@@ -4,6 +4,7 @@
 // that the parts have put into the outbox. The last effect may ask for a wake-up, which is the only timer.
 
 import type { Snapshot } from "../metrics/results.ts";
+import type { Series } from "../metrics/series/series.ts";
 import type { WithRanges } from "../plan/schedule/pools.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
 import type { ToolFields } from "./aggregation/tools.ts";
@@ -19,6 +20,7 @@ import { QuorumGate } from "./control/quorum-gate.ts";
 import { ThreadStart } from "./control/thread-start.ts";
 import { UnreadableRuns } from "./control/unreadable-runs.ts";
 import { WeightController } from "./control/weight-controller.ts";
+import { WindowMonitor } from "./control/window-monitor.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
 import type { Frame, Question } from "./frame.ts";
@@ -75,6 +77,7 @@ export class SwarmMachine {
   readonly #abortMonitor: AbortMonitor;
   readonly #ceilings: Ceilings;
   readonly #wallClocks: WallClocks;
+  readonly #windows: WindowMonitor;
   readonly #results: Results;
   readonly #overlaps: Overlaps;
   readonly #runStates: RunStates;
@@ -112,7 +115,7 @@ export class SwarmMachine {
     this.#membership = new Membership(own, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
-    const answer = (run: RunId, question?: Question): boolean => this.#answer(run, question);
+    const answer = (run: RunId, question?: Question): boolean | readonly Series[] => this.#answer(run, question);
     const roundTripMs = (): number => this.#roundTripMs;
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, answer, toolFieldsOf);
     this.runs = new Runs((run) => this.#forget(run), this.#out.dropped);
@@ -132,6 +135,7 @@ export class SwarmMachine {
     this.#abortMonitor = new AbortMonitor(this.runs, this.#membership);
     this.#ceilings = new Ceilings(ceilings, this.runs);
     this.#wallClocks = new WallClocks(this.#membership);
+    this.#windows = new WindowMonitor(parts);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
@@ -259,6 +263,7 @@ export class SwarmMachine {
     this.#runStates.forget(run);
     this.#abortMonitor.forget(run);
     this.#ceilings.forget(run);
+    this.#windows.forget(run);
     this.#weightController.forget(run);
     this.#phases.forget(run);
     this.#threadStart.forget(run);
@@ -392,6 +397,7 @@ export class SwarmMachine {
       this.#problems.all,
       this.#nowMs,
     );
+    this.#windows.noteReport(run, this.#problems.all, this.#nowMs);
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
@@ -401,11 +407,13 @@ export class SwarmMachine {
     this.#weightController.report(ofEngine, run.spec.plan, this.#nowMs);
   }
 
-  #answer(run: RunId, question: Question | undefined): boolean {
+  #answer(run: RunId, question: Question | undefined): boolean | readonly Series[] {
     if (question === undefined) return this.#phases.isReady(run, this.#nowMs);
     switch (question.kind) {
       case "threads":
         return this.#threadStart.areThreadsStarting();
+      case "window":
+        return this.#windows.answer(run, this.#nowMs);
       case "turn":
         return this.#queue.answer(run, this.#nowMs);
       default:
@@ -615,6 +623,7 @@ export class SwarmMachine {
       this.#results.nextMs(),
       this.#abortMonitor.nextDueMs(this.#nowMs),
       this.#ceilings.nextMs(this.#nowMs),
+      this.#windows.nextMs(this.#nowMs),
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
       handovers.nextMs(this.#nowMs),
@@ -631,11 +640,13 @@ export class SwarmMachine {
     const runs = this.#ceilings.changes(this.#nowMs);
     if (runs.length > 0) this.#assignments.take({ runs }, this.self, this.#nowMs);
     for (const run of this.#abortMonitor.due(this.#nowMs)) {
+      this.#windows.ask(run, this.#nowMs);
       if (this.#results.shouldSkipGather(run.spec.id, this.#nowMs)) continue;
       // Ceilings are judged by the time series. Tables that count as fresh let the members merge their series.
       const tablesAtMs = this.#nowMs - run.control.startAtMs!;
       this.#results.gather(run, needsMeasuring(run), this.#nowMs, tablesAtMs).forAbortMonitor = true;
     }
+    for (const aborted of this.#windows.turn(this.#nowMs)) this.#assignments.change(aborted, this.#nowMs);
   }
 
   /** Emits the `resplit` event when the load is actually redivided, not when the change is agreed. */
@@ -644,6 +655,7 @@ export class SwarmMachine {
     if (followed === this.#followed) return;
     this.#followed = followed;
     this.#results.resplit();
+    this.#windows.noteResplit(this.#nowMs);
     const share = (followed?.stripeOf(this.self).width ?? 0) / CIRCLE;
     this.#out.emit({ type: "resplit", atMs: this.#nowMs, members: followed?.size ?? 0, share });
   }

@@ -93,6 +93,8 @@ export interface RunControl {
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
   /** Why the run was aborted, unless a threshold aborted it. A merge takes it from the same record as `stopAtMs`. */
   readonly abort?: Abort;
+  /** The index of the threshold whose window has aborted the run, and its value there. A merge treats it like `abort`. */
+  readonly crossing?: { readonly threshold: number; readonly value: number };
   /** The current attempt at the setup. Once the run has a start time, this is the attempt whose data the VUs receive. */
   readonly setup?: PhaseRecord;
   readonly teardown?: PhaseRecord;

@@ -5,6 +5,7 @@ import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { LogLine } from "../engine/resources.ts";
 import type { Plan } from "../plan/types.ts";
 import { renewalWarningsOf } from "../plan/warnings/renewal.ts";
+import { overrideAbortWindow } from "./abort-window.ts";
 import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
@@ -86,6 +87,9 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);
+  const { "abort-window": windowMs } = context.options;
+  const unchanged = typeof windowMs === "number" ? overrideAbortWindow(document, windowMs) : null;
+  if (unchanged !== null) context.warn(unchanged);
   const proxied = await withProxies(document, loaded.plan, source, context);
   const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =

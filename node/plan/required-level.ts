@@ -4,6 +4,7 @@ import { PYTHON_PACKAGES_AT_START } from "./own-files.ts";
 import { hasFollowers } from "./schedule/sequence.ts";
 import { hasScriptFollowers, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
+import { hasWindows } from "./syntax/thresholds.ts";
 import type { Plan } from "./types.ts";
 
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
@@ -52,6 +53,7 @@ const FEATURES: readonly Feature[] = [
     level: 9,
     isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan),
   },
+  { name: "a threshold with a window", level: 9, isUsedBy: hasWindows },
   { name: "startAfter in a script", level: OWN_VUS_LEVEL, isUsedBy: hasScriptFollowers },
   {
     name: "renewEvery in an Artillery file",

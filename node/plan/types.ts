@@ -623,6 +623,8 @@ export interface Threshold {
   readonly bound: number;
   readonly abortOnFail: boolean;
   readonly delayAbortEvalMs: number;
+  /** If set, only the results of this long a time can abort the run. */
+  readonly windowMs?: number;
   /** A threshold with the level "warn" is shown like any other, but it never fails the run. */
   readonly level?: "fail" | "warn";
 }

@@ -193,8 +193,10 @@ export function thresholdValue(
 }
 
 /** Formats a threshold's measured value. A counter that matched no sample is shown as "no data" instead of 0. */
-export function measuredText({ metric, expression, value, noData }: ThresholdResult, summary: Summary): string {
-  return thresholdValue(metric, expression, noData ? null : value, summary);
+export function measuredText(result: ThresholdResult, summary: Summary): string {
+  const { metric, expression, value, noData, windowSeconds } = result;
+  const window = windowSeconds === undefined ? "" : ` in the last ${duration(1000 * windowSeconds)}`;
+  return thresholdValue(metric, expression, noData ? null : value, summary) + window;
 }
 
 const PROTOCOL_LABELS: ReadonlyMap<string, string> = new Map([

@@ -8,6 +8,7 @@ type Subject = Pick<Query, "run" | "question">;
 /** A run's id has no spaces, and is never this word. */
 const OF_THREADS = "threads";
 const OF_START = /^(\S+) (\d{1,15}) (?:-|(\d{1,15})( voted)?)$/;
+const OF_WINDOW = /^window of (\S+) (\d{1,15})$/;
 const OF_TURN = /^turn of (\S+)$/;
 
 export function subjectToWire({ run, question }: Subject): string {
@@ -18,6 +19,8 @@ export function subjectToWire({ run, question }: Subject): string {
       return OF_THREADS;
     case "turn":
       return `turn of ${run}`;
+    case "window":
+      return `window of ${run} ${question.atMs}`;
     case "ended":
       return `${run} ${question.scenario} -`;
     case "vote":
@@ -32,6 +35,8 @@ export function subjectFromWire(text: string): Subject {
   if (text === OF_THREADS) return { run: "", question: { kind: "threads" } };
   const [, queued] = OF_TURN.exec(text) ?? [];
   if (queued !== undefined) return { run: queued, question: { kind: "turn" } };
+  const [, monitored, atMs] = OF_WINDOW.exec(text) ?? [];
+  if (monitored !== undefined) return { run: monitored, question: { kind: "window", atMs: Number(atMs) } };
   const [, run, index, start, voted] = OF_START.exec(text) ?? [];
   if (run === undefined) return { run: text };
   const scenario = Number(index);

@@ -104,6 +104,8 @@ export function runFromWire(wire: Loose): RunRecord {
     control.starts?.some(({ scenario, startTimeMs }) => startTimeMs > (plan.scenarios[scenario]?.after?.latestMs ?? -1))
   )
     throw invalid("a scenario has a start that its plan does not allow");
+  if (control.crossing !== undefined && plan.thresholds[control.crossing.threshold]?.windowMs === undefined)
+    throw invalid("a run was aborted by a window that its plan does not have");
   if (control.scaling !== undefined) {
     const maxFactor = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));
     const why = whyNotScaled(plan, maxFactor);
@@ -125,6 +127,11 @@ export function runFromWire(wire: Loose): RunRecord {
   };
 }
 
+function crossingFromWire(wire: Loose, stopReason: RunControl["stopReason"]): NonNullable<RunControl["crossing"]> {
+  if (stopReason !== "aborted") throw invalid("a run that was not aborted has a crossed window");
+  return { threshold: count(wire, "threshold"), value: number(wire, "value", -Number.MAX_VALUE, Number.MAX_VALUE) };
+}
+
 function controlFromWire(wire: Loose): RunControl {
   const stopReason = choice(wire, "stopReason", STOP_REASONS);
   const stopAtMs = timeMs(wire, "stopAtMs") || null;
@@ -132,6 +139,7 @@ function controlFromWire(wire: Loose): RunControl {
   const interruptedAtMs = timeMs(wire, "interruptedAtMs");
   const [place, turnAtMs] = [timeMs(wire, "place"), timeMs(wire, "turnAtMs")];
   if (turnAtMs > 0 && place === 0) throw invalid("a run has had its turn without a place in the queue");
+  const crossing = message(wire, "crossing");
   const scaling = message(wire, "scaling");
   const decisions = messages(wire, "decisions").map(decisionFromWire);
   const actions = messages(wire, "actions").map((one) => ({
@@ -155,6 +163,7 @@ function controlFromWire(wire: Loose): RunControl {
     stopAtMs,
     stopReason,
     ...(place > 0 && { place }),
+    ...(crossing && { crossing: crossingFromWire(crossing, stopReason) }),
     ...(turnAtMs > 0 && { turnAtMs }),
     ...(interruptedAtMs > 0 && { interruptedAtMs }),
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),

@@ -21,7 +21,10 @@ const TIMEOUT_MS = 30_000;
 const EVALUATION = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 };
 const PROTOCOLS = { counts: { send() {}, settle() {} }, endIteration() {} };
 
-/** Returns the summaries of all agents that are left. It sets `name` on each cause that hits an agent. */
+/**
+ * Returns the summaries of all agents that are left. It sets `name` on each cause that hits an agent. If the run has a
+ * `log`, the target adds each request to it.
+ */
 export function simulate(run, seconds = SECONDS) {
   const stage = { run, random: new Random(run.seed), startMs: Infinity, thread: null };
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
@@ -54,7 +57,7 @@ function planOf(run) {
     name,
     { ...load, flow: flowOf(run, name).paths.map((get) => ({ get })) },
   ]);
-  const thresholds = {
+  const thresholds = run.thresholds ?? {
     http_req_failed: ["rate<0.02"],
     ...(run.healthy === "nothing" && { http_req_duration: ["p(95)<300"] }),
   };
@@ -91,7 +94,7 @@ function runnerOf(stage, thread, ofThread, agent) {
       return call(...args);
     };
   const later = (call, delayMs) => thread.later(entered(call), delayMs);
-  const driver = { send: (request, sink, nowMs) => send(stage, thread, later, request, sink, nowMs) };
+  const driver = { send: (request, sink, nowMs) => send(stage, thread, later, { ...request, agent }, sink, nowMs) };
   const operations = paths.map((name) => {
     const failures = new StepFailures(context.arena.series, scenario, name, EVALUATION);
     const base = { name, protocol: "http", driver, evaluation: EVALUATION, context, failures };
@@ -137,7 +140,7 @@ function endOf(sentS, endS, isStream, death) {
 }
 
 /** Sends a request to the target, whose clock stands still while it is frozen. */
-function send({ run, random, startMs: zeroMs }, thread, later, { path }, sink, startMs) {
+function send({ run, random, startMs: zeroMs }, thread, later, { path, agent }, sink, startMs) {
   const nowS = () => (thread.nowMs - zeroMs) / 1000;
   const sentS = nowS();
   const [freeze, death] = ["freezes", "dies"].map((what) => run.causes.find((one) => one.what === what));
@@ -145,8 +148,10 @@ function send({ run, random, startMs: zeroMs }, thread, later, { path }, sink, s
     freeze ? Math.max(0, Math.min(untilS, freeze.atS + freeze.forS) - Math.max(sentS, freeze.atS)) : 0;
   const after = (ms) => (frozenS(sentS + ms / 1000) > 0 ? sentS + ms / 1000 + frozenS(Infinity) : sentS + ms / 1000);
   const { status, waitMs, bodyMs, isStream = false } = answerOf(run, path, sentS, random);
-  const headS = after(waitMs);
-  const { endS, error } = endOf(sentS, after(waitMs + bodyMs), isStream, death);
+  const isUnsent = run.causes.some((one) => one.cutsTarget && one.agent % run.agents === agent && isActive(one, sentS));
+  const headS = isUnsent ? Infinity : after(waitMs);
+  const { endS, error } = endOf(sentS, isUnsent ? Infinity : after(waitMs + bodyMs), isStream, death);
+  if (!isUnsent) run.log?.push({ sentS, endS, isFailed: status >= 400 || error !== null });
   const at = (s) => startMs + 1000 * (s - sentS);
   const exchangeAt = (s) => ({
     status: s >= headS ? status : 0,

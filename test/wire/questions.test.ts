@@ -27,6 +27,7 @@ it("reads what it has written, and passes on any other text unchanged", () =>
     ];
     const question = random.pick([
       { kind: "turn" },
+      { kind: "window", atMs: startTimeMs },
       { kind: "ended", scenario },
       { kind: "vote", scenario, startTimeMs },
       { kind: "voted", scenario, startTimeMs },

@@ -2,6 +2,7 @@
 
 import type { Io } from "../../common/io.ts";
 import {
+  ABORT_WINDOW,
   BACKEND_HEADER,
   DRY_RUN,
   LATE_LIMIT,
@@ -38,6 +39,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...OWN_CLIENT,
   BACKEND_HEADER,
   LATE_LIMIT,
+  ABORT_WINDOW,
   WARM_UP,
   AGENTS,
   ...ENGINE,

@@ -69,7 +69,7 @@ import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
-import { evaluateThreshold, unjudgedOf } from "./thresholds.ts";
+import { crossedInWindow, type ThresholdInput, evaluateThreshold, unjudgedOf } from "./thresholds.ts";
 import { timelineOf } from "./timeline.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
@@ -124,7 +124,7 @@ export function summarise(
   const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
-  const thresholds = plan.thresholds.map((threshold) => evaluateThreshold(threshold, evidence));
+  const thresholds = thresholdsOf(record, evidence);
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
@@ -171,6 +171,12 @@ export function summarise(
     ...timeSeries,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
   };
+}
+
+function thresholdsOf({ spec, control: { crossing } }: RunRecord, evidence: ThresholdInput): Summary["thresholds"] {
+  return spec.plan.thresholds.map((threshold, index) =>
+    index === crossing?.threshold ? crossedInWindow(threshold, crossing.value) : evaluateThreshold(threshold, evidence),
+  );
 }
 
 /** Returns whether a stop has cut the run short. A run without a duration has its normal end in a stop. */

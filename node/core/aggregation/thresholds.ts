@@ -31,9 +31,7 @@ export interface ThresholdInput {
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, tags, expression, aggregator, level } = threshold;
   const { readings } = input.merged;
-  // A gauge scraped from the target is also recorded as a trend. Every aggregator except `value` reads that trend.
-  const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
-  const source = isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
+  const source = sourceOf(threshold, readings);
   const reading = readings.read(source, tags);
   // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
   const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
@@ -49,6 +47,19 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
   const result = { metric: selectorOf(threshold), expression, ok, value };
   return { ...result, ...(reading === null ? { noData: true } : {}), ...(level === "warn" && { level }) };
+}
+
+/** Returns the result of a threshold whose window has aborted the run. The whole run may well be within it. */
+export function crossedInWindow(threshold: Threshold, value: number): ThresholdResult {
+  const { expression, windowMs } = threshold;
+  return { metric: selectorOf(threshold), expression, ok: false, value, windowSeconds: windowMs! / 1000 };
+}
+
+/** Returns the name of the series that a threshold reads. */
+export function sourceOf({ metric, tags, aggregator }: Threshold, readings: Readings): string {
+  // A gauge scraped from the target is also recorded as a trend. Every aggregator except `value` reads that trend.
+  const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
+  return isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
 }
 
 /**
@@ -112,7 +123,7 @@ export function selectorOf(threshold: Pick<Threshold, "metric" | "tags">): strin
   return tags.length === 0 ? threshold.metric : `${threshold.metric}{${tags.join(",")}}`;
 }
 
-function compare(value: number, { comparison, bound }: Threshold): boolean {
+export function compare(value: number, { comparison, bound }: Threshold): boolean {
   switch (comparison) {
     case "<":
       return value < bound;
@@ -159,7 +170,12 @@ function zoneHasNoResponses(zone: string, readings: Readings): boolean {
 }
 
 /** Returns the value to compare, or null if there is no data or the metric's type has no such aggregator. */
-function valueOf(reading: Reading | null, aggregator: Aggregator, seconds: number, quantile: Quantile): number | null {
+export function valueOf(
+  reading: Reading | null,
+  aggregator: Aggregator,
+  seconds: number,
+  quantile: Quantile,
+): number | null {
   switch (reading?.type) {
     case undefined:
       return null;

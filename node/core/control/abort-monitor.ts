@@ -71,6 +71,7 @@ export class AbortMonitor {
     const failed = run.spec.plan.thresholds.some(
       (threshold, index) =>
         threshold.abortOnFail &&
+        threshold.windowMs === undefined &&
         threshold.level !== "warn" &&
         elapsedMs >= (run.spec.plan.warmUpMs ?? 0) + threshold.delayAbortEvalMs &&
         summary.thresholds[index]?.ok === false,

@@ -15,7 +15,7 @@ export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "s
   Pick<Query, "fromSecond" | "isFolded" | "question">;
 
 export function isSameQuestion(a: Question | undefined, b: Question | undefined): boolean {
-  const keyOf = (question?: Question): string => JSON.stringify(question, ["kind", "scenario", "startTimeMs"]);
+  const keyOf = (question?: Question): string => JSON.stringify(question, ["kind", "scenario", "startTimeMs", "atMs"]);
   return a === b || keyOf(a) === keyOf(b);
 }
 

@@ -1,6 +1,8 @@
 // Responds to result queries from peers. A response holds this agent's own results, the results of the members to which
 // it forwards the query, and its stored copies of the reports of members that do not respond.
 
+import { NO_TOTALS } from "../../metrics/merge.ts";
+import type { Series } from "../../metrics/series/series.ts";
 import type { Query, Question, Report, Scope } from "../frame.ts";
 import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, NEVER, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
@@ -10,12 +12,12 @@ import type { AgreedView } from "../view/view.ts";
 import type { Deps } from "./coordinator.ts";
 import type { FanOut } from "./fan-out.ts";
 import { PendingQuery, type PendingQueries } from "./pending-queries.ts";
-import type { Reports } from "./reports.ts";
+import type { OwnReport, Reports } from "./reports.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, type Transfers } from "./transfers.ts";
 
 /** Returns this agent's answer to a poll. Without a question, it says whether the agent is ready for the run. */
-export type Answer = (run: RunId, question?: Question) => boolean;
+export type Answer = (run: RunId, question?: Question) => boolean | readonly Series[];
 
 /** A peer's query that this agent is serving. */
 interface ServedQuery {
@@ -109,9 +111,11 @@ export class Responder {
     const others = copyOf(scope.ask, view.size);
     const position = view.positionOf(this.#self);
     if (position >= 0 && has(others, position)) {
+      const answer = this.#answer(run, question);
       const isWanted = question === undefined && (isEmpty(scope.silent) || has(scope.silent, position));
-      pendingQuery.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, params) : null);
-      if (this.#answer(run, question)) pendingQuery.collected.addReady(positionsOf([position], view.size));
+      const own = isWanted ? this.#reports.own(run, this.#self, params) : null;
+      pendingQuery.collected.addOwn(position, typeof answer === "boolean" ? own : reportOf(answer));
+      if (answer === true) pendingQuery.collected.addReady(positionsOf([position], view.size));
       remove(others, position);
     }
     const timeoutMs = scope.timeoutMs * TIMEOUT_PER_HOP;
@@ -200,4 +204,9 @@ export class Responder {
 /** Returns true if results have arrived that were not yet sent to the requester. */
 function hasPart({ pendingQuery }: ServedQuery): boolean {
   return !isEmpty(pendingQuery.collected.heard);
+}
+
+/** Series that answer a poll are added up on their way like any results. */
+function reportOf(series: readonly Series[]): OwnReport {
+  return { totals: { ...NO_TOTALS, series }, points: [], isStale: false, isDone: false, atMs: 0 };
 }

@@ -128,6 +128,15 @@ export class Results {
     this.#replication.linkDown(peer);
   }
 
+  /** Returns this agent's newest report without its time series, or null. */
+  latestOwn(run: RunId): Snapshot | null {
+    const own = this.#reports.own(run, this.#self, { fromPoint: NO_SERIES, sinceMs: 0, isFolded: true });
+    const sequence = this.#reports.sequence(run, this.#self);
+    return (
+      own && { run, member: this.#self, sequence, atMs: own.atMs, done: own.isDone, totals: own.totals, points: [] }
+    );
+  }
+
   isDone(run: RunId, member: MemberId): boolean {
     return this.#reports.isDone(run, member);
   }

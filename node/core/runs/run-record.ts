@@ -77,8 +77,9 @@ export function mergeRivals(a: RunRecord, b: RunRecord): RunRecord {
 
 function stoppedBy(stop: RunControl | null, control: RunControl): RunControl {
   if (stop === null) return control;
-  const { abort: _other, ...rest } = control;
-  return { ...rest, stopAtMs: stop.stopAtMs, stopReason: stop.stopReason, ...(stop.abort && { abort: stop.abort }) };
+  const { abort: _abort, crossing: _crossing, ...rest } = control;
+  const { stopAtMs, stopReason, abort, crossing } = stop;
+  return { ...rest, stopAtMs, stopReason, ...(abort && { abort }), ...(crossing && { crossing }) };
 }
 
 function comesBefore(a: RunControl, b: RunControl): boolean {
@@ -93,7 +94,8 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (b.stopAtMs === null) return a;
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
-  const textOf = ({ stopReason, abort }: RunControl): string => `${stopReason} ${abort?.cause} ${abort?.reason}`;
+  const textOf = ({ stopReason, abort, crossing }: RunControl): string =>
+    `${stopReason} ${abort?.cause} ${abort?.reason} ${crossing?.threshold} ${crossing?.value}`;
   const isFlagged = ({ abort }: RunControl): boolean => (abort?.exception ?? abort?.ceiling) === true;
   if (textOf(a) === textOf(b)) return isFlagged(b) && !isFlagged(a) ? b : a;
   return textOf(a) < textOf(b) ? a : b;
@@ -114,6 +116,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     JSON.stringify(a.actions) === JSON.stringify(b.actions) &&
     unreadableText(a) === unreadableText(b) &&
     decisionsText(a) === decisionsText(b) &&
+    a.crossing?.value === b.crossing?.value &&
     a.abort?.exception === b.abort?.exception &&
     a.abort?.ceiling === b.abort?.ceiling &&
     a.ceilings?.map(ceilingText).join() === b.ceilings?.map(ceilingText).join() &&

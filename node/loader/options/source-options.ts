@@ -123,6 +123,13 @@ export const RENEW_EVERY = flag(
   "let one agent run the setup again at this interval, and give all VUs its new result",
 );
 
+export const ABORT_WINDOW = flag(
+  "abort-window",
+  "duration",
+  "TIME",
+  "let the thresholds with abortOnFail judge only the results of this long a time",
+);
+
 export const LATE_LIMIT = flag(
   "late-limit",
   "duration",
@@ -145,6 +152,7 @@ export const INPUTS = [
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
   flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
   LATE_LIMIT,
+  ABORT_WINDOW,
   MAX_FILES_SIZE,
   ...PROGRAM_INPUTS,
   ...ARTILLERY_OPTIONS,

@@ -57,6 +57,11 @@ const ABORTING = struct(
     delayAbortEval: optional(
       duration("How long after the start of the run the threshold may first abort it. Default: `0s`."),
     ),
+    window: optional(
+      duration(
+        "With `abortOnFail`, only the results of this long a time can abort the run. Default: all since the start.",
+      ),
+    ),
     level: optional(
       oneOf(
         ["fail", "warn"],
@@ -69,7 +74,11 @@ const ABORTING = struct(
       ? ["has level: warn, which fails nothing, and abortOnFail; remove one of them"]
       : [],
 );
-const THRESHOLD = orMap("An expression, or `{ threshold, abortOnFail, delayAbortEval, level }`.", EXPRESSION, ABORTING);
+const THRESHOLD = orMap(
+  "An expression, or `{ threshold, abortOnFail, delayAbortEval, window, level }`.",
+  EXPRESSION,
+  ABORTING,
+);
 
 const OBSERVE = struct(
   "The target's own Prometheus endpoint, which gives the metrics `target_cpu` and `target_memory`.",

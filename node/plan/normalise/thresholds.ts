@@ -7,15 +7,19 @@ import { type Values, isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import {
   type DeclaredMetrics,
+  mayHaveWindow,
   OBSERVED_METRICS,
   READ_DELAY_METRIC,
   type Selector,
   readExpression,
   readSelector,
 } from "../syntax/thresholds.ts";
-import { ms } from "../syntax/units.ts";
+import { formatDuration, ms } from "../syntax/units.ts";
 import type { Threshold } from "../types.ts";
 import { type KnownSteps, Selectable } from "./selectable.ts";
+
+/** Windows are checked every two seconds, so a shorter one would leave results unjudged. */
+const MIN_WINDOW_MS = 2000;
 
 export function readThresholds(
   written: unknown,
@@ -68,12 +72,24 @@ function thresholdOf(
     problems.push({ path: isMap(item) ? [...path, "threshold"] : path, message: expression.message });
     return null;
   }
+  const windowMs = options["window"] === undefined ? undefined : ms(options["window"], 0);
+  const fault = windowMs === undefined ? null : whyNoWindow(windowMs, text, options["abortOnFail"] === true);
+  if (fault !== null) problems.push({ path: [...path, "window"], message: fault });
   return {
     ...selector,
+    ...(windowMs !== undefined && { windowMs }),
     expression: text,
     ...expression.value,
     abortOnFail: options["abortOnFail"] === true,
     delayAbortEvalMs: ms(options["delayAbortEval"], DEFAULTS.delayAbortEvalMs),
     ...(options["level"] === undefined ? {} : { level: options["level"] as "fail" | "warn" }),
   };
+}
+
+function whyNoWindow(windowMs: number, expression: string, abortOnFail: boolean): string | null {
+  if (!abortOnFail) return "needs abortOnFail: true, because the end of the run judges all of its results";
+  if (!mayHaveWindow(expression)) return "cannot be used with min, max or value; use a percentile or avg";
+  return windowMs < MIN_WINDOW_MS
+    ? `must be at least ${formatDuration(MIN_WINDOW_MS)}, but is ${formatDuration(windowMs)}`
+    : null;
 }

@@ -1,6 +1,6 @@
 // Parses thresholds in k6's syntax (`metric{tag:value}` and `p(95)<200`), and lists the metrics and their aggregations.
 
-import type { Aggregator, Comparison, CustomMetricType, Threshold } from "../types.ts";
+import type { Aggregator, Comparison, CustomMetricType, Plan, Threshold } from "../types.ts";
 import { LEDGER_METRICS } from "./ledger.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
@@ -203,4 +203,13 @@ export function readExpression(text: string, metric: string, declared?: Declared
     comparison: (comparison === "===" ? "==" : comparison) as Comparison,
     bound,
   });
+}
+
+/** The least, the greatest and the latest value of a time cannot be found by subtracting two totals. */
+export function mayHaveWindow(expression: string): boolean {
+  return !["min", "max", "value"].includes(EXPRESSION.exec(expression)?.[1] ?? "");
+}
+
+export function hasWindows({ thresholds }: Pick<Plan, "thresholds">): boolean {
+  return thresholds.some(({ windowMs }) => windowMs !== undefined);
 }

@@ -26,6 +26,7 @@ export const DURATION_PATHS: readonly string[] = [
   "defaults.timeout",
   "observe.interval",
   "thresholds.*.*.delayAbortEval",
+  "thresholds.*.*.window",
 ];
 
 /** The paths within a step, at any nesting depth, that hold a duration and accept a bare number. */

@@ -28,7 +28,7 @@ const scenario = objectOf({
   ...each(integer, "vus startVUs preAllocatedVUs maxVUs iterations rate startRate"),
 });
 
-const thresholdObject = objectOf({ threshold: text, abortOnFail: boolean, delayAbortEval: duration });
+const thresholdObject = objectOf({ threshold: text, abortOnFail: boolean, delayAbortEval: duration, window: duration });
 const threshold: Reader = (value, path) => (typeof value === "string" ? value : thresholdObject(value, path));
 const trendStat = matching(/^(avg|min|med|max|count|p\((100|\d\d?(\.\d+)?)\))$/, "avg, min, med, max, count or p(N)");
 
