@@ -118,5 +118,5 @@ it("the timeouts of an agent that was off the network abort no run after it has 
   const loss = { what: "cut off", agent: 0, atS: 5, forS: 10, cutsTarget: true };
   const thresholds = { http_req_failed: [{ threshold: "rate<0.05", abortOnFail: true, window: "3s" }] };
   const [summary] = simulate({ ...draw(1), agents: 3, causes: [loss], isNoisy: false, thresholds }, SECONDS);
-  assert.deepEqual([summary.state, summary.errors.timeout > 10], ["stopped", true]);
+  assert.deepEqual([summary.state, summary.requests.failed > 10], ["stopped", true]);
 });
