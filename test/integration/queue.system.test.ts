@@ -59,7 +59,8 @@ describe("queued runs", () => {
   it("wait with their setup and files while all agents are replaced, and skip those that cannot run", async (t) => {
     const { agents, add, secrets, write, planOf, cli, queue, call, startEndless, inTurn } = await swarm(t);
     const endless = await startEndless();
-    write("rows.csv", "id\nrow\n");
+    // A small table would be a part of the plan, and no file.
+    write("rows.csv", `id\n${"row\n".repeat(200_000)}`);
     const phases = { setup: [{ get: "/setup" }], teardown: [{ get: "/slow-teardown" }, { get: "/torn-down" }] };
     const first = await queue(
       planOf("first", [{ get: "/{{ id }}" }], { ...phases, data: { rows: { csv: "rows.csv" } } }),

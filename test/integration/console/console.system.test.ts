@@ -115,6 +115,24 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     assert.equal(await page.locator(".tile", { hasText: "Users" }).count(), 0, "a run at a rate shows no users");
   });
 
+  it("queues a run from the form, and says what it waits for", async () => {
+    const waiting = await open(serviceUrl, FULL);
+    await follow(waiting, "New run");
+    await waiting.getByLabel("URL", { exact: true }).fill(`${targetUrl}/queued`);
+    await waiting.getByLabel("Wait until earlier runs are over").check();
+    await press(waiting, "Start");
+    const queued = await runOn(waiting);
+    await waiting.getByText(`The run is queued behind ${first} of `).waitFor();
+    await assertAccessible(waiting);
+    await follow(waiting, "Runs");
+    await waiting.getByRole("table").getByText(`queued behind ${first}`).waitFor();
+    const headers = { authorization: `Bearer ${FULL}` };
+    await fetch(`${agents[0].apiUrl}/api/v1/runs/${queued}/stop`, { method: "POST", headers });
+    assert.equal((await summaryOf(queued)).state, "stopped");
+    assert.ok(!received.some(({ url }) => url === "/queued"));
+    await waiting.close();
+  });
+
   it("sets the rate", async () => {
     await page.getByRole("spinbutton", { name: "Iterations per second" }).fill("40");
     await press(page, "Set");
