@@ -13,6 +13,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
+import { hasWaitedFor } from "../runs/queue-record.ts";
 import { setupDataAtMs, setupDataOf } from "../runs/renewal-record.ts";
 import { amended, endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -95,6 +96,7 @@ export class Assignments {
         this.#out.send(from, { runs: [merged] });
       // The run continues in another swarm, so this agent's assignment ends now.
       if (known !== undefined && !this.#runs.isOurs(merged)) this.#assign(known, nowMs);
+      if (known?.control.turnAtMs !== merged.control.turnAtMs) this.#endGracefulStopsBefore(merged, nowMs);
       // A run that ended before this agent learned of it needs no assignment.
       if (known !== undefined || nowMs < endAtMs(merged)) this.#assign(merged);
     }
@@ -199,6 +201,20 @@ export class Assignments {
     this.#out.push({ kind: "lease", untilMs, shareKeptSinceMs: time.localMs(agreement.shareKeptSinceMs()) });
   }
 
+  /**
+   * Returns when a queued run got its turn after this one, or Infinity. An agent that was cut off then may still hold
+   * iterations in their graceful stop, which must not go on beside that run.
+   */
+  #nextTurnMs(run: RunRecord): number {
+    const turnsMs = this.#runs.all().flatMap((other) => (hasWaitedFor(other, run) ? other.control.turnAtMs! : []));
+    return Math.min(...turnsMs.filter((atMs) => atMs >= endAtMs(run)));
+  }
+
+  #endGracefulStopsBefore(queued: RunRecord, nowMs: number): void {
+    for (const run of this.#runs.all())
+      if (hasWaitedFor(queued, run) && this.wasAssigned(run.spec.id) && isEnding(run, nowMs)) this.#assign(run);
+  }
+
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {
     const { startAtMs, stopAtMs, lineage, interruptedAtMs, scaling, abort } = run.control;
     const { agreement } = this.#membership;
@@ -218,7 +234,7 @@ export class Assignments {
     const endMs = Math.min(endAtMs(run), leftAtMs, untilMs);
     // As in k6, `test.abort()` interrupts the iterations in flight at once.
     const abortedAtMs = abort === undefined ? NEVER : stopAtMs!;
-    const graceUntilMs = Math.min(leftAtMs + DRAIN_GRACE_MS, abortedAtMs);
+    const graceUntilMs = Math.min(leftAtMs + DRAIN_GRACE_MS, abortedAtMs, this.#nextTurnMs(run));
     const interruptAtMs = Math.min((interruptedAtMs ?? NEVER) + STOP_GRACE_MS, abortedAtMs);
     const setupData = setupDataOf(run.control);
     const starts = agreedStartsOf(run);

@@ -30,6 +30,14 @@ export function byTurn(a: RunRecord, b: RunRecord): number {
   return a.spec.id < b.spec.id ? -1 : Number(a.spec.id > b.spec.id);
 }
 
+/** Returns whether `queued` has had its turn after waiting for `earlier`. */
+export function hasWaitedFor(queued: RunRecord, earlier: RunRecord): boolean {
+  const { turnAtMs, lineage } = queued.control;
+  if (turnAtMs === undefined || lineage !== earlier.control.lineage) return false;
+  const ofEarlier = earlier.control.turnAtMs;
+  return ofEarlier === undefined ? placeOf(earlier) < placeOf(queued) : ofEarlier < turnAtMs;
+}
+
 /** Returns `winner`, which is `a` or `b`, with the lower place of both. A turn counts only in the swarm that gave it. */
 export function withTurn(winner: RunControl, a: RunControl, b: RunControl): RunControl {
   const place = Math.min(a.place ?? Infinity, b.place ?? Infinity);
