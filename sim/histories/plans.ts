@@ -37,7 +37,7 @@ export function drawPlan(name: string, random: Random, { maxSeconds, maxRate } =
     },
     onMinority: random.next() < 0.1 ? "hold" : "stop",
     scenarios: [{ ...base.scenarios[0]!, executor: drawn.executor, gracefulStopMs: random.next() < 0.3 ? 1000 : 0 }],
-    thresholds: drawThresholds(drawn.planned, random),
+    thresholds: drawThresholds(Math.ceil(drawn.planned), random),
   };
   return { plan, planned: drawn.planned, perSecond: drawn.perSecond };
 }

@@ -19,6 +19,8 @@ type Reason = (typeof REASONS)[number];
 /** In a `refuse` history this fraction of the agents is strict, and each of those refuses the second fraction of the plans. */
 const STRICT_AGENTS = 0.4;
 const REFUSED_PLANS = 0.7;
+/** One in this many `queue` histories has such agents too. */
+const QUEUES_PER_REFUSING = 4;
 /** A check takes this long, because it may have to resolve a name. */
 const CHECK_MS = [1, 200] as const;
 
@@ -38,7 +40,8 @@ export class Refusers {
   reasonOf(agent: MemberId, { name }: Plan): Reason | null {
     const { kind, seed } = this.#history;
     const draw = (text: string): number => new Random(hash32(text, seed)).next();
-    if (kind !== "refuse" || draw(agent) >= STRICT_AGENTS || draw(agent + name) >= REFUSED_PLANS) return null;
+    const hasRefusers = kind === "refuse" || (kind === "queue" && seed % QUEUES_PER_REFUSING === 0);
+    if (!hasRefusers || draw(agent) >= STRICT_AGENTS || draw(agent + name) >= REFUSED_PLANS) return null;
     return REASONS[Math.floor(draw(`why ${agent}`) * REASONS.length)]!;
   }
 

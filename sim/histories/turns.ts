@@ -9,6 +9,7 @@ import type { Summary } from "../../node/core/summary-type.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
+import { lacksAgents, refusersOf } from "./refusal-checks.ts";
 import type { Disturbance, Execution, Run } from "./run.ts";
 import type { Attempt } from "./shells.ts";
 
@@ -80,6 +81,21 @@ export function isLostWithItsSwarm(run: Run, execution: Execution): boolean {
   );
 }
 
+/** Returns true if the agents have left a run's swarm for one whose time may be far behind. */
+export function hasLostItsClock(run: Run, execution: Execution): boolean {
+  const { world, history } = execution;
+  const lineages = lineagesOf(run, execution);
+  return history.skewMs > TURN_MS && lineages.size > 0 && !lineages.has(world.agent(world.living()[0]!).view().lineage);
+}
+
+/** Returns true if a run may be aborted as unready. During a fault, too few of a queued run's agents may be willing. */
+export function cannotRun(run: Run, execution: Execution): boolean {
+  const { lacksFiles, plan } = run.drawn;
+  const mayLackSome =
+    plan.start.minAgents > 1 && execution.disturbances.length > 0 && refusersOf(run, execution).length > 0;
+  return lacksFiles === true || lacksAgents(run, execution) || (isQueued(run) && mayLackSome);
+}
+
 /** Returns true if agents that were cut off may have gone on with a run, unknown to the rest. */
 function mayLinger(run: Run, execution: Execution): boolean {
   const { fromMs, untilMs } = spanOf(run, execution);
@@ -143,13 +159,14 @@ function startsOnce(run: Run, { state }: Summary, execution: Execution): string 
   const faults = faultsIn(publishedMs, Number.POSITIVE_INFINITY, execution);
   const starts = shells.startsMs.get(id)?.size ?? 0;
   const setups = shells.attempts.filter((one) => one.run === id && one.phase === "setup").length;
+  if (run.lineages.size > 1 && hasOpenPlace(run, execution)) return null;
   if (lineages.size > 1) return hasOpenPlace(run, execution) ? null : `${lineages.size} swarms took it`;
   const twice = arrivals.count(id) - arrivals.distinct(id);
   if (twice > 0 && drawn.plan.onMinority === "stop") return `${twice} arrivals came twice`;
   if (faults.length === 0 && (starts > 1 || (setups > 1 && leavesMs.length === 0)))
     return `${starts} starts and ${setups} setups`;
   if (starts > 0 || state === "stopped" || isLostWithItsSwarm(run, execution)) return null;
-  return drawn.lacksFiles && state === "aborted" ? null : `it never started, and is ${state}`;
+  return cannotRun(run, execution) && state === "aborted" ? null : `it never started, and is ${state}`;
 }
 
 /** Returns when a run got its setup or its start, less the delay that its plan asks for, or Infinity if it never did. */
