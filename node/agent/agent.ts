@@ -89,8 +89,39 @@ export class Agent {
     this.#config = config;
     this.#operators = operators;
     this.#network = network;
-    const [quorumWarning, refusalWarning] = [new QuorumWarning(log, this.#clock), new RefusalWarning(log)];
-    this.#engine = new LoadEngine({
+    const quorumWarning = new QuorumWarning(log, this.#clock);
+    this.#engine = this.#createEngine(config, quorumWarning);
+    this.#shell = new Shell({
+      self: this.#describeSelf(apiUrl),
+      clock: this.#clock,
+      network,
+      log,
+      assign: (assignment) => this.#whenComplete(assignment.run, () => this.#assign(assignment)),
+      pass: (pass) => this.#engine.takePass(pass),
+      lease: (untilMs, shareKeptSinceMs) => {
+        this.#engine.setLease(untilMs, shareKeptSinceMs);
+        quorumWarning.setLease(untilMs);
+      },
+      clockOffset: (offsetMs) => this.#setClockOffset(offsetMs),
+      event: (event) => this.#event(event),
+      store: (state) => stateFile?.write(state),
+      runEffect: (effect) => void this.support().then(({ work }) => work.take(effect)),
+      broken: (error) => this.#broken(error),
+    });
+    this.#metrics = this.#createMetrics(config);
+    this.samples = new AgentSamples(network.samples, this.#shell.machine);
+    this.messages = new AgentMessages(network.messages, this.#shell.machine);
+    this.#values = new SharedValues(network.values, this.#shell.machine);
+    this.#pending = this.#createPendingLoad(config);
+    this.checks = this.#createChecks(config);
+    this.results = this.#createResults(config);
+    this.commands = this.#createCommands(config);
+  }
+
+  #createEngine(config: CheckedConfig, quorumWarning: QuorumWarning): LoadEngine {
+    const { member, log } = this;
+    const refusalWarning = new RefusalWarning(log);
+    return new LoadEngine({
       member,
       workers: config.workers,
       hasMesh: config.listen !== null,
@@ -119,31 +150,6 @@ export class Agent {
       onFinished: (measured) => this.#finished(measured),
       onError: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
     });
-    this.#shell = new Shell({
-      self: this.#describeSelf(apiUrl),
-      clock: this.#clock,
-      network,
-      log,
-      assign: (assignment) => this.#whenComplete(assignment.run, () => this.#assign(assignment)),
-      pass: (pass) => this.#engine.takePass(pass),
-      lease: (untilMs, shareKeptSinceMs) => {
-        this.#engine.setLease(untilMs, shareKeptSinceMs);
-        quorumWarning.setLease(untilMs);
-      },
-      clockOffset: (offsetMs) => this.#setClockOffset(offsetMs),
-      event: (event) => this.#event(event),
-      store: (state) => stateFile?.write(state),
-      runEffect: (effect) => void this.support().then(({ work }) => work.take(effect)),
-      broken: (error) => this.#broken(error),
-    });
-    this.#metrics = this.#createMetrics(config);
-    this.samples = new AgentSamples(network.samples, this.#shell.machine);
-    this.messages = new AgentMessages(network.messages, this.#shell.machine);
-    this.#values = new SharedValues(network.values, this.#shell.machine);
-    this.#pending = this.#createPendingLoad(config);
-    this.checks = this.#createChecks(config);
-    this.results = this.#createResults(config);
-    this.commands = this.#createCommands(config);
   }
 
   #createResults({ history }: CheckedConfig): Results {

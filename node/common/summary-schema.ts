@@ -519,9 +519,12 @@ export const SUMMARY = v.object({
   ),
   /**
    * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, or no agent was
-   * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing.
+   * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing. `ceiling` means
+   * that the run passed a ceiling of the agents, or was about to.
    */
-  abort: optional(v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string(), exception: flag })),
+  abort: optional(
+    v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string(), exception: flag, ceiling: flag }),
+  ),
   /** These agents were not ready for all or part of the run, and sent no load in that time. At most ten are listed. */
   unready: optional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */

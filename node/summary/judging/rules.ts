@@ -96,6 +96,9 @@ const missingLoad = (rank: ReturnType<typeof rankOfMissingLoad>, when: string): 
   clause: "some of the load was not sent",
 });
 
+const wasStoppedAtCeiling = ({ abort, durationSeconds }: Summary): boolean =>
+  abort?.ceiling === true && durationSeconds > 0;
+
 const isAbortedByThreshold = ({ state, abort }: Summary): boolean => state === "aborted" && abort === undefined;
 
 const OF_EXIT_CODES: readonly Rule[] = [
@@ -119,9 +122,14 @@ const OF_EXIT_CODES: readonly Rule[] = [
   },
   {
     ...ownError("not started", EXIT.invalid),
-    when: "No agent could run the plan, or most did not get its files within ten minutes.",
-    find: ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
+    when: "No agent could run the plan, most did not get its files within ten minutes, or it is above a ceiling.",
+    find: (one) => (one.abort?.cause === "unready" && !wasStoppedAtCeiling(one) ? [one.abort.reason] : []),
     explains: EVERYTHING,
+  },
+  {
+    ...ownError("stopped at a ceiling", EXIT.abortedByThreshold),
+    when: "The load or the length of the run passed a [ceiling](deploy.md#ceilings).",
+    find: (one) => (wasStoppedAtCeiling(one) ? [one.abort!.reason] : []),
   },
   {
     ...ownError("setup failed", EXIT.setupTimeout),
