@@ -8,6 +8,7 @@
 import type { Summary } from "../../node/core/summary-type.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
+import type { Agent } from "../agent/agent.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
 import { lacksAgents, refusersOf } from "./refusal-checks.ts";
 import type { Disturbance, Execution, Run } from "./run.ts";
@@ -127,7 +128,7 @@ function takesTurns(run: Run, _: Summary, execution: Execution): string | null {
 
 /** Checks that the timeline of an undisturbed run names the runs whose load met its own, and none that was far from it. */
 function namesOverlaps(run: Run, { timeline = [] }: Summary, execution: Execution): string | null {
-  const { world, history, runs } = execution;
+  const { world, history, runs, refusers } = execution;
   const load = world.target.spans.get(run.id);
   if (load === undefined || history.apart > 0) return null;
   const [fromMs, untilMs] = [load.firstMs - EPOCH_MS, load.lastMs - EPOCH_MS];
@@ -142,7 +143,9 @@ function namesOverlaps(run: Run, { timeline = [] }: Summary, execution: Executio
     if (other === run) return false;
     const { firstMs = Infinity, lastMs = 0 } = world.target.spans.get(other.id) ?? {};
     const sharedMs = Math.min(endMs, lastMs - EPOCH_MS) - Math.max(fromMs, firstMs - EPOCH_MS);
-    if (!named.has(other.id)) return sharedMs > OVERLAP_MS;
+    const canName = ({ id }: Agent): boolean =>
+      refusers.reasonOf(id, run.drawn.plan) === null && refusers.reasonOf(id, other.drawn.plan) !== "unreadable";
+    if (!named.has(other.id)) return sharedMs > OVERLAP_MS && world.agents.some(canName);
     const span = spanOf(other, execution);
     const areApart = span.fromMs > untilMs + OVERLAP_MS || span.untilMs < startMs - OVERLAP_MS;
     return (isQueued(run) && isQueued(other)) || (areApart && span.fromMs !== Infinity);

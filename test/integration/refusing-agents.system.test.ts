@@ -44,7 +44,8 @@ const fixedPlan = (more) => planOf({ executor: "shared-iterations", vus: 6, iter
 const longPlan = (more) => planOf({ executor: "constant-arrival-rate", rate: 30, duration: "5m" }, more);
 
 async function start(name, peer, flags = [], main = MAIN) {
-  const fixed = `agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --json --name ${name}`.split(" ");
+  const fixed =
+    `agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers 1 --history-runs 20 --json --name ${name}`.split(" ");
   const own = ["--state-dir", join(folder, "state", name), ...(peer ? ["--join", peer.listen] : [])];
   // With an IPC channel, the agent leaves if the test dies.
   const child = spawn(process.execPath, [main, ...fixed, ...own, ...flags], {
