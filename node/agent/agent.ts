@@ -46,6 +46,9 @@ import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import type { StateFile } from "./runtime/state-file.ts";
 
+/** An agent that is told to leave exits within this time, because Kubernetes kills it after 30 s. */
+const GRACE_MS = 27_000;
+
 export class Agent {
   readonly member: MemberId;
   readonly log: Logger;
@@ -342,23 +345,29 @@ export class Agent {
    * are replicated. An agent without peers closes immediately. Without `phase`, a setup or teardown is abandoned.
    */
   async leave(phase?: PhaseWait): Promise<void> {
+    const exitsAtMs = performance.now() + GRACE_MS;
     await Promise.all([this.results.history?.handOver(), this.#metrics.gatherFinal()]);
     await phase?.untilOver();
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
       await this.#shell.left;
     }
-    await this.close();
+    await this.close(exitsAtMs);
   }
 
   /** Shuts this agent down immediately, without handing its share of the load over to other agents. */
-  async close(): Promise<void> {
+  async close(exitsAtMs = 0): Promise<void> {
     this.#shell.stop();
     this.#stateFile?.close();
     this.#support?.close();
     this.results.history?.close();
     await this.#engine.close();
-    await Promise.all([...this.#pushes.map((push) => push.leave()), this.samples.drain(), this.messages.drain()]);
+    const graceMs = Math.max(0, exitsAtMs - performance.now());
+    await Promise.all([
+      ...this.#pushes.map((push) => push.leave(graceMs)),
+      this.samples.drain(),
+      this.messages.drain(),
+    ]);
     this.#metrics.stop();
     await this.#network.stop();
   }

@@ -35,7 +35,9 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 - **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`. If the receiver
   reports that native histograms are disabled, the agent warns and switches to classic ones. Remote write 1.0 does not confirm what was stored, so set the option for a receiver that
   drops native histograms without an error.
-- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver.
+- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver. It honours a
+  \`Retry-After\` if it can still exit within 27 seconds.
+- **Redirects.** A push follows 307 and 308. Another host gets no credentials and no custom headers.
 - **k6's names.** \`--remote-write-names k6\` pushes [k6's series](k6-outputs.md#k6s-series-in-prometheus) in place of those
   on this page, so that k6's dashboards work. \`both\` pushes both. The limits on this page apply to our own series only.
 - **Slow receivers.** If the receiver cannot keep up, an agent skips pushes. The graphs get coarser, but no counts are lost.

@@ -44,11 +44,11 @@ export class K6Push {
     else this.#guarded(() => run.gauges.heard(this.#decoder.decode(bytes, this.#series.totals), this.#options.now()));
   }
 
-  async leave(): Promise<void> {
+  async leave(graceMs = 0): Promise<void> {
     clearInterval(this.#ticks);
     clearTimeout(this.#timer);
     this.#guarded(() => this.#tick());
-    await this.#series.close(false);
+    await this.#series.close(false, graceMs);
   }
 
   /** Pushes each ended run a last time and forgets it, so that the next run with the same labels starts at 0. */

@@ -25,8 +25,8 @@ export interface PushSources {
 }
 
 export interface Push {
-  /** Sends the final values and stops the exporter. */
-  leave(): Promise<void>;
+  /** Sends the final values and stops the exporter. A receiver that asks for a later try may get one within `graceMs`. */
+  leave(graceMs: number): Promise<void>;
 }
 
 /**

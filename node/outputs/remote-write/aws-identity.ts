@@ -17,7 +17,7 @@ export function awsIdentity(url: URL, env: NodeJS.ProcessEnv, role: string | nul
     throw invalidConfig("--remote-write-auth sigv4 found no valid region", "set AWS_REGION");
   const keys = new CachedCredentials(new AwsCredentials(env, region).source(role));
   return {
-    headers: async (body) => signedHeaders(url, body, await keys.get(), `${region}/aps`, new Date()),
+    headers: async (body, at = url) => signedHeaders(at, body, await keys.get(), `${region}/aps`, new Date()),
     forget: () => keys.forget(),
     remedy: "allow the role aps:RemoteWrite on the workspace, and check the region and this machine's clock",
   };

@@ -93,13 +93,14 @@ export class K6Series {
   }
 
   /** Pushes the final values, and waits briefly for the receiver. */
-  async close(marksStale: boolean): Promise<void> {
+  async close(marksStale: boolean, graceMs = 0): Promise<void> {
     this.push();
     await this.#pushing;
-    await this.#sender.drain(DRAIN_MS * Math.max(1, this.#tables.size / 4), () => {
+    const enqueueLast = (): void => {
       for (const table of marksStale ? this.#tables.values() : [])
         this.#sender.enqueue(table.step([], this.#options.now()));
-    });
+    };
+    await this.#sender.drain(DRAIN_MS * Math.max(1, this.#tables.size / 4), enqueueLast, undefined, graceMs);
     this.#sender.reportSuppressed();
     await this.#http.close();
   }

@@ -2,7 +2,8 @@
 
 /** A cloud identity (AWS or Azure) that authorizes each push, instead of a fixed credential. */
 export interface CloudIdentity {
-  headers(body: Uint8Array): Promise<Record<string, string>>;
+  /** `url` is where a redirect has led, if the push does not go to the configured one. */
+  headers(body: Uint8Array, url?: URL): Promise<Record<string, string>>;
   /** Discards the credentials, so that the next push fetches new ones. */
   forget(): void;
   /** Advice for the user when the receiver refuses the identity. */

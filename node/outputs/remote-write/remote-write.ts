@@ -105,8 +105,11 @@ export class RemoteWrite {
     return !this.#isLeaving;
   }
 
-  /** Pushes the final values and a stale marker for every series, and waits briefly for the receiver to accept them. */
-  async leave(): Promise<void> {
+  /**
+   * Pushes the final values and a stale marker for every series, and waits briefly for the receiver to accept them. If that asks
+   * for a later try, the wait may last up to `graceMs`.
+   */
+  async leave(graceMs = 0): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#isLeaving = true;
     this.#push();
@@ -116,7 +119,7 @@ export class RemoteWrite {
       if (this.#histograms !== histograms) this.#push();
       this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
     };
-    await this.#sender.drain(DRAIN_MS, enqueueLast, this.#options.handOver);
+    await this.#sender.drain(DRAIN_MS, enqueueLast, this.#options.handOver, graceMs);
     this.#sender.reportSuppressed();
     await this.#http.close();
   }

@@ -1,6 +1,7 @@
 // Sends queued pushes in order, one at a time, and retries them until they expire. A failure never blocks the caller.
 
-import { BACKOFF, type BackoffLimits, backoffMs } from "../../metrics/backoff.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { BACKOFF, type BackoffLimits, backoffMs, retryAfterMs } from "../../metrics/backoff.ts";
 import { encodeV1 } from "./encode-v1.ts";
 import { encodeV2 } from "./encode-v2.ts";
 import {
@@ -65,6 +66,8 @@ const MAX_SLOW_RESPONSES = 3;
 const MIN_SLOW_MS = 100;
 /** At shutdown, a slow receiver gets at most this many pushes without having responded. Each takes a connection. */
 const MAX_FINAL_PUSHES = 200;
+/** At shutdown, the pushes that have waited for Retry-After get this long to arrive. */
+const RETRIED_MS = 2000;
 /** A warning of the same kind is reported at most once in this interval. */
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -99,6 +102,8 @@ export class RemoteWriteSender {
    */
   #reportedProtocol: Protocol | null = null;
   #attempt = 0;
+  /** The monotonic time that the receiver's Retry-After has named, if its latest response had one. */
+  #notBeforeMs: number | null = null;
   #slowResponses = 0;
   #failingSinceMs: number | null = null;
   /** Resolves when the send loop has emptied the queue. */
@@ -161,13 +166,16 @@ export class RemoteWriteSender {
    * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued go to `handOver`. If it
    * returns some and the receiver was still working on a request, the final counts get another `withinMs`. The rest
    * counts as expired. `enqueueLast` is called once the queue is empty, so that the last pushes can depend on the
-   * responses so far.
+   * responses so far. A receiver's Retry-After is honoured if the push can then still arrive within `graceMs`.
    */
   async drain(
     withinMs: number,
     enqueueLast: () => void = () => {},
     handOver = async (pushes: readonly Push[]): Promise<readonly Push[]> => pushes,
+    graceMs = 0,
   ): Promise<void> {
+    const exitsAtMs = performance.now() + graceMs;
+    const mayWait = (): boolean => this.#notBeforeMs !== null && this.#notBeforeMs + RETRIED_MS <= exitsAtMs;
     const over = Promise.withResolvers<void>();
     let isSlow = false;
     let timer = setTimeout(() => {
@@ -180,14 +188,21 @@ export class RemoteWriteSender {
     this.#isDraining = true;
     this.#attempt = 0;
     if (this.#wake === null) this.#skipsNextPause = true;
-    else this.#wake();
+    else if (!mayWait() || this.#notBeforeMs! <= performance.now()) this.#wake();
     await Promise.race([this.#running, over.promise]);
     enqueueLast();
     await Promise.race([this.#running, over.promise]);
     clearTimeout(timer);
     this.#isDraining = false;
-    const left = await handOver(this.#queue.expire(Number.POSITIVE_INFINITY));
-    this.#expired(isSlow ? await this.#sendFinal(left, withinMs) : left);
+    let left = await handOver(this.#queue.expire(Number.POSITIVE_INFINITY));
+    if (isSlow) left = await this.#sendFinal(left, withinMs);
+    while (left.length > 0 && mayWait()) {
+      await sleep(Math.max(MIN_SLOW_MS, this.#notBeforeMs! - performance.now()));
+      this.#notBeforeMs = null;
+      left = await this.#sendFinal(left, RETRIED_MS);
+      if (performance.now() + RETRIED_MS > exitsAtMs) break;
+    }
+    this.#expired(left);
   }
 
   /**
@@ -301,6 +316,8 @@ export class RemoteWriteSender {
     try {
       const response = await this.#options.post(body, protocol, signal);
       this.#count(String(response.status));
+      const afterMs = response.status < 400 ? null : retryAfterMs(response.header("retry-after"), this.#now());
+      this.#notBeforeMs = afterMs === null ? null : performance.now() + afterMs;
       return response;
     } catch (error) {
       this.#count("none");
@@ -349,7 +366,7 @@ export class RemoteWriteSender {
     this.#options.onEvent({ kind: "protocol", protocol, isFallback });
   }
 
-  #failed(reason: string, retryAfterMs: number | null, isOverQuota = false): number {
+  #failed(reason: string, afterMs: number | null, isOverQuota = false): number {
     // The backlog of an outage is kept, even if the receiver was slow before it.
     this.#slowResponses = 0;
     // Do not report a 429 while throttled: failures and successes alternate, and the log already says why.
@@ -357,7 +374,7 @@ export class RemoteWriteSender {
       this.#failingSinceMs = this.#now();
       this.#options.onEvent({ kind: "failing", reason, keepsMs: (this.#options.queue ?? QUEUE).maxAgeMs });
     }
-    return backoffMs(this.#attempt++, this.#random(), retryAfterMs, this.#options.backoff ?? BACKOFF);
+    return backoffMs(this.#attempt++, this.#random(), afterMs, this.#options.backoff ?? BACKOFF);
   }
 
   #recovered(): void {
@@ -395,10 +412,9 @@ export class RemoteWriteSender {
 
   /** Pauses without keeping the process alive. `drain` can end the pause early. */
   #sleep(waitMs: number): Promise<void> {
-    if (this.#abort.signal.aborted || this.#skipsNextPause) {
-      this.#skipsNextPause = false;
-      return Promise.resolve();
-    }
+    const isSkipped = this.#skipsNextPause && this.#notBeforeMs === null;
+    this.#skipsNextPause = false;
+    if (this.#abort.signal.aborted || isSkipped) return Promise.resolve();
     return new Promise((resolve) => {
       const end = () => {
         clearTimeout(timer);

@@ -135,3 +135,41 @@ for (const [what, misbehave, outcome] of [
     assert.equal(sockets.length, 2);
   });
 }
+
+it("a push follows 307 and 308, and takes its credentials only to its own host", async () => {
+  await using own = await Receiver.start();
+  await using other = await Receiver.start();
+  const to = (status, location) => ({ status, headers: { location } });
+  own.respond = (_, index) => [to(308, "/new?a=1"), to(307, other.url), { status: 204 }][index];
+  other.respond = () => to(307, own.url);
+  const settings = { headers: { "x-key": "k" }, authorization: async () => "Bearer t" };
+  const { post, close } = createHttpPost({ ...SETTINGS, ...settings, url: own.url });
+  const { status } = await post(compress(encodeV1(batchOf([gauge(1)]))), "1.0", new AbortController().signal);
+  await close();
+  const seen = ({ url, headers, body }) => [url, headers["x-key"], headers.authorization, body.length > 0];
+  assert.deepEqual(
+    [status, ...own.received.map(seen), ...other.received.map(seen)],
+    [
+      204,
+      ["/api/v1/write", "k", "Bearer t", true],
+      ["/new?a=1", "k", "Bearer t", true],
+      ["/api/v1/write", undefined, undefined, true],
+      ["/api/v1/write", undefined, undefined, true],
+    ],
+  );
+});
+
+for (const [status, location, pushes, reason] of [
+  [302, "/login", 1, /to \/login is not followed, because only 307 and 308/],
+  [307, "file:///etc", 1, /no HTTP URL/],
+  [308, "/again", 11, /after 10 others/],
+])
+  it(`a ${status} to ${location} ends the push, and the response says where it led`, async () => {
+    await using receiver = await Receiver.start();
+    receiver.respond = () => ({ status, headers: { location } });
+    const { post, close } = createHttpPost({ ...SETTINGS, url: receiver.url });
+    const response = await post(compress(encodeV1(batchOf([gauge(1)]))), "1.0", new AbortController().signal);
+    await close();
+    assert.deepEqual([response.status, receiver.received.length], [status, pushes]);
+    assert.match(response.body, reason);
+  });

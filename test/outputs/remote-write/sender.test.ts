@@ -428,6 +428,19 @@ describe("draining", () => {
     assert.deepEqual([sender.counts().expired, sender.counts().queued], [8, 0]);
   });
 
+  for (const isBefore of [true, false])
+    it(`honours a Retry-After from ${isBefore ? "before" : "during"} the leave, if the grace period allows`, async () => {
+      setUp({ protocol: "1.0" });
+      const timesMs = [];
+      receiver.respond = (request) =>
+        timesMs.push(performance.now()) === 1 ? { status: 429, headers: { "retry-after": "1" } } : ok(request);
+      push();
+      if (isBefore) while (events.length === 0) await new Promise(setImmediate);
+      await sender.drain(isBefore ? 60_000 : 500, undefined, undefined, 60_000);
+      assert.deepEqual([sender.counts().sent, sender.counts().expired, timesMs.length], [5, 0, 2]);
+      assert.ok(timesMs[1] - timesMs[0] >= 990);
+    });
+
   it("retries immediately instead of waiting for a long backoff", async () => {
     setUp({ backoff: { firstMs: 60_000, maxMs: 60_000 }, random: () => 1 });
     first(1, { status: 503, headers: { "retry-after": "60" } });
