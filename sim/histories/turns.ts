@@ -143,8 +143,11 @@ function namesOverlaps(run: Run, { timeline = [] }: Summary, execution: Executio
     if (other === run) return false;
     const { firstMs = Infinity, lastMs = 0 } = world.target.spans.get(other.id) ?? {};
     const sharedMs = Math.min(endMs, lastMs - EPOCH_MS) - Math.max(fromMs, firstMs - EPOCH_MS);
-    const canName = ({ id }: Agent): boolean =>
-      refusers.reasonOf(id, run.drawn.plan) === null && refusers.reasonOf(id, other.drawn.plan) !== "unreadable";
+    const canName = ({ id, startedAtMs, isRunning }: Agent): boolean =>
+      isRunning &&
+      startedAtMs === 0 &&
+      refusers.reasonOf(id, run.drawn.plan) === null &&
+      refusers.reasonOf(id, other.drawn.plan) !== "unreadable";
     if (!named.has(other.id)) return sharedMs > OVERLAP_MS && world.agents.some(canName);
     const span = spanOf(other, execution);
     const areApart = span.fromMs > untilMs + OVERLAP_MS || span.untilMs < startMs - OVERLAP_MS;
