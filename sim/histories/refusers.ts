@@ -38,9 +38,11 @@ export class Refusers {
   }
 
   reasonOf(agent: MemberId, { name }: Plan): Reason | null {
-    const { kind, seed } = this.#history;
+    const { kind, seed, actions } = this.#history;
     const draw = (text: string): number => new Random(hash32(text, seed)).next();
-    const hasRefusers = kind === "refuse" || (kind === "queue" && seed % QUEUES_PER_REFUSING === 0);
+    // An agent that restarts beside one that can read no run takes its swarm for idle, and gives up its predecessor's vote.
+    const hasRestart = actions.some(({ action }) => action.kind === "restart");
+    const hasRefusers = kind === "refuse" || (kind === "queue" && seed % QUEUES_PER_REFUSING === 0 && !hasRestart);
     if (!hasRefusers || draw(agent) >= STRICT_AGENTS || draw(agent + name) >= REFUSED_PLANS) return null;
     return REASONS[Math.floor(draw(`why ${agent}`) * REASONS.length)]!;
   }

@@ -102,7 +102,11 @@ function mayLinger(run: Run, execution: Execution): boolean {
   const { fromMs, untilMs } = spanOf(run, execution);
   const isCut = (one: Span): boolean =>
     faultsIn(one.fromMs, one.untilMs, execution).some(({ kind }) => kind !== "crash");
-  if (run.drawn.plan.onMinority === "hold" && isCut({ fromMs, untilMs })) return true;
+  // The agents that remain cannot wait for a run that none of them can read.
+  const isUnreadable = execution.world.agents.some(
+    ({ id }) => execution.refusers.reasonOf(id, run.drawn.plan) === "unreadable",
+  );
+  if ((isUnreadable || run.drawn.plan.onMinority === "hold") && isCut({ fromMs, untilMs })) return true;
   // A setup or a teardown needs no lease, so its agent completes it even if another has repeated it meanwhile.
   const attempts = execution.shells.attempts.filter((one) => one.run === run.id);
   return attempts.some((one) => one.untilMs === untilMs && isCut(one) && hasRival(one, attempts, run));

@@ -10,6 +10,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { RunRecord } from "../records.ts";
 import { idOf } from "../runs/decision-record.ts";
+import { awaitsTurn } from "../runs/queue-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { KnownRun, StableState } from "../stable-state.ts";
 
@@ -67,7 +68,11 @@ export class Restarts {
       view: view.number,
       promises,
       commits: chain.data().commits,
-      runs: this.#runs.active(nowMs).map(knownRunOf),
+      // A run that waits for its turn has sent nothing, so a successor that never learns of it may vote all the same.
+      runs: this.#runs
+        .active(nowMs)
+        .filter((run) => !awaitsTurn(run))
+        .map(knownRunOf),
       restartsMs: this.#restartsMs,
     });
   }
