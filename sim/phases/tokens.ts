@@ -37,11 +37,12 @@ export function tokenViolationsOf(trial: Trial, outcome: Outcome): string[] {
   return faults;
 }
 
-/** Load that resumes waits for a login only briefly, so a fault of the swarm is an excuse unless the first attempt is quick. */
+/** Load that resumes waits for a login only briefly, so a fault of the swarm is an excuse unless the first attempt passes quickly. */
 function couldHaveLoggedIn({ plan, login }: Trial, { struck }: Outcome, atMs: number, isFlawless: boolean): boolean {
   const { tokenLifeMs, takesMs, outage } = login;
-  const isDisturbed = struck.some((one) => one.atMs < atMs && atMs - tokenLifeMs < one.untilMs + RECOVERY_MS);
-  if (isDisturbed && !(isFlawless && takesMs < 3000)) return false;
+  const faults = struck.filter((one) => one.atMs < atMs && atMs - tokenLifeMs < one.untilMs + RECOVERY_MS);
+  const mayHaveHitAttempt = faults.length > 1 && faults.at(-1)!.atMs > atMs - RECOVERY_MS;
+  if (faults.length > 0 && !(isFlawless && takesMs < 3000 && !mayHaveHitAttempt)) return false;
   // An attempt that began during the outage may hang for an interval, and another is needed after it.
   const upSinceMs = atMs - plan.renewEveryMs! - 3 * takesMs - RECOVERY_MS / 2;
   return outage === undefined || atMs < outage.fromMs || outage.untilMs < upSinceMs;

@@ -147,6 +147,10 @@ export class InFlight {
     this.#runner.close?.();
   }
 
+  all(): readonly Iteration[] {
+    return this.#active.all();
+  }
+
   /** Returns the numbers of the VUs that have an iteration in flight. */
   vus(): number[] {
     return this.#active.all().map(({ vu }) => vu);

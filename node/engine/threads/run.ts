@@ -40,6 +40,7 @@ import type { SessionContext } from "../session/context.ts";
 import { Gate } from "../session/gate.ts";
 import { Instances } from "../session/instances.ts";
 import { markOf } from "../session/pulse.ts";
+import type { Iteration } from "../session/runner.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
 import type { EventLoop } from "./event-loop.ts";
@@ -179,7 +180,7 @@ export class RunLoad {
     const { clock, loop } = this.#deps;
     const beganMs = clock.monotonicMs();
     loop.beforeWork(beganMs);
-    if (this.#resumption?.follow(agentLease, nowMs)) this.interrupt();
+    if (this.#resumption?.follow(agentLease, nowMs)) this.interrupt((one) => this.#resumption!.isOutdated(one, nowMs));
     const lease = this.#lease(agentLease);
     this.#lapsed = nowMs > lease.untilMs;
     this.#turnMs = nowMs;
@@ -227,7 +228,7 @@ export class RunLoad {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
     const { segments, assigned, epoch = 0 } = message;
-    if (this.#resumption !== null) this.#resumption.setupDataAtMs = message.setupDataAtMs!;
+    this.#resumption?.renew(message.setupDataAtMs!, () => this.#parts.flatMap(({ inFlight }) => inFlight.all()));
     this.#segments = segments;
     this.#endAtMs = message.endAtMs;
     this.#timed = withStarts(plan, message.starts);
@@ -319,9 +320,9 @@ export class RunLoad {
     });
   }
 
-  /** Interrupts all iterations in flight. */
-  interrupt(): void {
-    for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
+  /** Interrupts the iterations in flight, by default all of them. */
+  interrupt(which: (iteration: Iteration) => boolean = () => true): void {
+    for (const { inFlight } of this.#parts) inFlight.interrupt(which);
   }
 
   /** Flushes the log and the samples. The thread calls this before it reports that the run has finished. */

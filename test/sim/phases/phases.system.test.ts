@@ -24,5 +24,6 @@ for (const seed of seedsOf("1-15", "1-300"))
 for (const seed of seedsOf("1-6", "1-50"))
   it(`seed ${seed}, with a leaver that still runs the predecessor`, () => check(leaverTrialOf(seed)));
 
-for (const seed of seedsOf("1-25", "1-1000"))
+// In seed 555, a renewal passes on an agent that is cut off, while it has iterations with the old token.
+for (const seed of seedsOf("1-25,555", "1-1000"))
   it(`seed ${seed}, with tokens that expire`, () => check(loginTrialOf(seed)));

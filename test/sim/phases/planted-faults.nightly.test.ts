@@ -28,7 +28,7 @@ const FAULTS = {
   "load resumes at once": [RESUMPTION, "wasLost && this.#waits(lease, nowMs)", "false", "loginTrialOf", /a token of/],
   "iterations resume with their old token": [
     RESUMPTION,
-    "return wasLost && isOutdated",
+    "return wasLost",
     "return false",
     "loginTrialOf",
     /a token of|an expired token/,
