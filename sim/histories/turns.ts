@@ -91,9 +91,8 @@ export function hasLostItsClock(run: Run, execution: Execution): boolean {
 
 /** Returns true if a run may be aborted as unready. During a fault, too few of a queued run's agents may be willing. */
 export function cannotRun(run: Run, execution: Execution): boolean {
-  const { lacksFiles, plan } = run.drawn;
-  const mayLackSome =
-    plan.start.minAgents > 1 && execution.disturbances.length > 0 && refusersOf(run, execution).length > 0;
+  const { lacksFiles } = run.drawn;
+  const mayLackSome = execution.disturbances.length > 0 && refusersOf(run, execution).length > 0;
   return lacksFiles === true || lacksAgents(run, execution) || (isQueued(run) && mayLackSome);
 }
 
