@@ -22,7 +22,7 @@ it("a cancelled setup is interrupted, and its late result does not stand for the
     ["cancelPhase", "r"],
     ["runPhase", "r"],
   ])
-    work.take({ kind, run, phase: "setup" });
+    work.take({ kind, run, plan: {}, phase: "setup" });
   for (const { signal, end } of attempts) end({ outcome: signal.aborted ? "failed" : "passed" });
   await nextTurn();
   assert.equal(attempts[0].signal.aborted, true);
