@@ -65,13 +65,13 @@ const ANNOTATIONS: readonly (readonly [
   events: string,
   heard: (event: string) => string,
 ])[] = [
-  ["Shares changed", "semi-dark-blue", "resplit", SEEN_BY_ANY],
+  ["Shares changed", "gray", "resplit", SEEN_BY_ANY],
   ["Published", "blue", "run_scheduled", SEEN_BY_HALF],
   ["Started and ended", "purple", "run_running|run_finished", SEEN_BY_HALF],
-  ["Stopped", "red", "run_stopped|run_aborted", SEEN_BY_HALF],
+  ["Stopped", "orange", "run_stopped|run_aborted", SEEN_BY_HALF],
   ["Joined", "green", "joined", SEEN_BY_ANY],
   ["Left", "yellow", "left", SEEN_BY_ANY],
-  ["Crashed", "dark-red", "lost", SEEN_BY_ANY],
+  ["Crashed", "red", "lost", SEEN_BY_ANY],
 ];
 
 /** Builds a dashboard. It is read-only because edits made in Grafana would be lost when the JSON is regenerated. */
@@ -90,15 +90,18 @@ export function dashboardOf(description: Description): Dashboard {
     .withVariable(datasourceVariable());
   for (const variable of [...intervalVariables(), ...variables]) builder.withVariable(variable);
   for (const [name, colour, events, aggregate] of ANNOTATIONS) {
-    const expr = aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}${W})`);
+    const seen = (offset: string): string =>
+      aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}${W}${offset})`);
+    // An increase lasts for the whole window, and Grafana would join its points into a band. So only the first one is kept.
+    const expr = `${seen("")} unless ${seen(" offset $__interval")}`;
     const target = new DataqueryBuilder().expr(expr).refId("events").interval(minStep).range();
     builder.annotation(
       new AnnotationQueryBuilder()
-        .name(name)
+        // Grafana shows no colour beside a switch, so its name is the key.
+        .name(`${name} (${colour})`)
         .datasource(DATASOURCE)
         .enable(true)
-        // The switches take a line above the panels, which the run overview needs for its answers.
-        .hide(uid === "loadswarm-run")
+        .hide(false)
         .iconColor(colour)
         .target(target)
         .expr(expr)
@@ -126,6 +129,8 @@ export function dashboardOf(description: Description): Dashboard {
     // The builder gives these keys of interval variables to all, but Grafana's schema does not.
     for (const key of ["auto", "auto_min", "auto_count"] as const) delete variable[key];
   }
+  // The builders would put these into a menu, where nobody sees them.
+  for (const one of [...(dashboard.links ?? []), ...(dashboard.annotations.list ?? [])]) delete one.placement;
   return dashboard;
 }
 

@@ -175,9 +175,10 @@ export function number(options: PanelOptions, expr: string, legend = ""): stat.P
     .graphMode(common.BigValueGraphMode.None);
 }
 
-/** Builds a heatmap panel that shows a histogram over time. */
-export function heat(options: PanelOptions, expr: string): heatmap.PanelBuilder {
-  return setUp(new heatmap.PanelBuilder(), options, [{ expr, legend: "{{le}}" }], false)
+/** Builds a heatmap panel that shows a histogram over time. `ofRanges` queries the buckets of VictoriaMetrics, which are not cumulative. */
+export function heat(options: PanelOptions, expr: string, ofRanges: string): heatmap.PanelBuilder {
+  const queries = [expr, ofRanges].map((one) => ({ expr: one, legend: "{{le}}" }));
+  return setUp(new heatmap.PanelBuilder(), options, queries, false)
     .calculate(false)
     .color(new heatmap.HeatmapColorOptionsBuilder().mode(heatmap.HeatmapColorMode.Scheme).scheme("Oranges").steps(64))
     .yAxis(new heatmap.YAxisConfigBuilder().unit(options.unit));
@@ -291,7 +292,7 @@ function setUp<P extends AnyPanelBuilder>(
       .datasource(DATASOURCE);
     if (hasExemplars === true) target.exemplar(true);
     // In this format Grafana subtracts the cumulative buckets of a classic histogram from each other.
-    if (panel instanceof heatmap.PanelBuilder) target.format(prometheus.PromQueryFormat.Heatmap);
+    if (panel instanceof heatmap.PanelBuilder && i === 0) target.format(prometheus.PromQueryFormat.Heatmap);
     panel.withTarget(isInstant ? target.instant().format(prometheus.PromQueryFormat.Table) : target.range());
   });
   return panel;

@@ -19,6 +19,8 @@ import {
 } from "./variables.ts";
 
 const duration = (name = DURATION) => `rate(${name}{${F}}${W})`;
+/** Selects the buckets of VictoriaMetrics, such as "5.000e-01...5.221e-01", that begin at 0.5 or above. */
+const FROM_HALF_SECOND = ',vmrange=~"([5-9][.][0-9]+e-01|[1-9][.][0-9]+e[+][0-9]+)[.]{3}.*"';
 const buckets = (more = "") => `rate(${DURATION}_bucket{${F}${more}}${W})`;
 
 const namedP95 = (window: string): string =>
@@ -62,7 +64,9 @@ const ENDPOINTS: Row = {
           "A cell's colour shows how many requests took that long. Two bands indicate two kinds of response, such as cached and uncached.",
         unit: "s",
       },
-      `sum(${duration()}) or sum by(le) (${buckets()})`,
+      `sum(${duration()}) or sum by(le) (${buckets(',le!=""')})`,
+      // The replacement is "$1", with its dollar sign escaped so that it is not taken for a variable.
+      `label_replace(sum by(vmrange) (${buckets(',vmrange!=""')}), "le", "\\x241", "vmrange", ".*[.]{3}(.*)")`,
     ),
   ],
 };
@@ -118,7 +122,7 @@ const LATENCY_DETAILS: Row = {
         limits: [[0.01, "red"]],
       },
       {
-        expr: `1 - (histogram_fraction(0, 0.5, sum(${duration()})) or sum(${buckets(',le="0.5"')}) / sum(${buckets(',le="+Inf"')}))`,
+        expr: `1 - (histogram_fraction(0, 0.5, sum(${duration()})) or sum(${buckets(',le="0.5"')}) / sum(${buckets(',le="+Inf"')})) or (sum(${buckets(FROM_HALF_SECOND)}) or vector(0)) / sum(${buckets(',vmrange!=""')})`,
         legend: "above 500 ms",
       },
     ),

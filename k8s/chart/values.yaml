@@ -195,6 +195,9 @@ podMonitoring: false
 # This lets the Prometheus operator scrape every agent, and it needs the operator's CustomResourceDefinitions.
 podMonitor: false
 
+# This gives the Prometheus operator alert rules for the swarm. If it selects rules by a label, put that into commonLabels.
+alerts: false
+
 # With this, agents are scheduled before ordinary pods and are not evicted for them.
 priorityClass: false
 # In place of that, this names a PriorityClass that exists.

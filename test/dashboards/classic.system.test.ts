@@ -1,5 +1,5 @@
-// Evaluates every histogram query with promtool against the classic histograms that an agent would push.
-// Kind: simulated, because it uses no clock.
+// Evaluates every histogram query with promtool against the classic histograms that an agent would push, and some with
+// VictoriaMetrics.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -10,7 +10,9 @@ import { it } from "node:test";
 import { DASHBOARDS } from "../../dashboards/main.ts";
 import { classicHistogram } from "../../node/metrics/histograms/classic.ts";
 import { BOUNDS } from "../../node/metrics/sketch.ts";
-import { parse, queriesOf, resolve } from "./queries.ts";
+import { until } from "../support/until.ts";
+import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
+import { OF_RANGES, parse, queriesOf, resolve } from "./queries.ts";
 
 const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
 const skip = isMissing && process.env["CI"] === undefined ? "promtool is not installed" : false;
@@ -29,7 +31,7 @@ it("every histogram query sees responses of 45 s in classic histograms", { skip 
     .flatMap((build) => queriesOf(build()))
     .filter(({ expr, type }) => expr.includes("histogram_") || type === "heatmap")
     // A spread of percentiles is not in seconds of response time.
-    .filter(({ expr }) => !expr.startsWith("stddev"))
+    .filter(({ expr }) => !expr.startsWith("stddev") && !OF_RANGES.test(expr))
     .map(({ expr }) => resolve(expr, VARIABLES));
   assert.ok(queries.length > 20);
   const buckets = queries.flatMap((expr) => parse(expr).selectors).filter(({ metric }) => metric.endsWith("_bucket"));
@@ -51,4 +53,22 @@ it("every histogram query sees responses of 45 s in classic histograms", { skip 
   writeFileSync(file, JSON.stringify({ tests: [{ interval: "5s", input_series, promql_expr_test }] }));
   const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file], { encoding: "utf8" });
   assert.equal(status, 0, stdout + stderr);
+});
+
+const skipsVictoria = process.env["CI"] === undefined ? (victoriaMetricsMissing ?? false) : false;
+
+it("the percentiles and the heatmap read the ranges of VictoriaMetrics", { skip: skipsVictoria }, async (t) => {
+  const victoria = await VictoriaMetrics.start();
+  t.after(() => victoria.stop());
+  const atS = Math.floor(Date.now() / 1000) - 60;
+  const series = 'loadswarm_agent_request_duration_seconds_bucket{run_id="r",vmrange="4.400e+01...4.600e+01"}';
+  const body = [15, 10, 5, 0].map((agoS) => `${series} ${100 - agoS} ${1000 * (atS - agoS)}\n`).join("");
+  await fetch(`${victoria.url}/api/v1/import/prometheus`, { method: "POST", body });
+  const all = queriesOf(DASHBOARDS["run-overview"]());
+  const resultsOf = ({ expr }) => victoria.query(resolve(expr, VARIABLES), atS);
+  await until("the samples can be read", () => victoria.number(`count(${series})`, atS));
+  const [{ value }] = await resultsOf(all.find(({ panel }) => panel === "p95"));
+  assert.ok(value[1] > 44 && value[1] <= 46, value[1]);
+  const [{ metric }] = await resultsOf(all.find(({ expr }) => OF_RANGES.test(expr)));
+  assert.equal(metric.le, "4.600e+01");
 });

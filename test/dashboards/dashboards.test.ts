@@ -67,6 +67,11 @@ for (const [name, dashboard] of dashboards) {
       assert.equal(readFileSync(fileOf(name), "utf8"), textOf(dashboard));
     });
 
+    it("the links and the switches of the marks are in view, and each switch names its colour", () => {
+      for (const one of [...dashboard.links, ...dashboard.annotations.list]) assert.ok(!one.placement && !one.hide);
+      for (const { name: label, iconColor } of dashboard.annotations.list) assert.ok(label.endsWith(`(${iconColor})`));
+    });
+
     it("every query is valid PromQL and uses only known variables", () => {
       for (const { panel, expr } of queries) {
         const resolved = resolve(expr, VARIABLES);
@@ -84,9 +89,9 @@ for (const [name, dashboard] of dashboards) {
           const meter = meters[i];
           assert.ok(meter !== undefined, `${panel}: ${metric}`);
           for (const label of labels)
-            assert.ok([...COMMON_LABELS, ...meter.labels].includes(label), `${panel}: ${metric}{${label}}`);
+            assert.ok([...COMMON_LABELS, ...meter.labels, "vmrange"].includes(label), `${panel}: ${metric}{${label}}`);
         });
-        const known = [...COMMON_LABELS, ...meters.flatMap((meter) => meter!.labels)];
+        const known = [...COMMON_LABELS, "vmrange", ...meters.flatMap((meter) => meter!.labels)];
         for (const label of grouping) assert.ok(known.includes(label), `${panel}: by(${label})`);
       }
     });

@@ -283,7 +283,8 @@ describe("a dashboard that is opened as in Grafana", { skip }, () => {
   test("marks every crash on a long range", async () => {
     await push("a", 0, 3000, (atS) => [reading(S.events, Math.floor(atS / 415), "lost")]);
     for (const name of ["endurance", "swarm-health"]) {
-      const [{ values }] = await (await open(name, 3000 - 24 * 3600, 3000)).query("Crashed");
+      const [{ values }] = await (await open(name, 3000 - 24 * 3600, 3000)).query("Crashed (red)");
+      assert.equal(values.length, 7, "each crash is one point, which Grafana draws as a line");
       for (let crash = 1; crash < 7; crash++) {
         const isNear = ([atS]) => atS - baseS >= 415 * crash && atS - baseS <= 415 * crash + 120;
         assert.ok(values.some(isNear), `${name}: crash ${crash}`);

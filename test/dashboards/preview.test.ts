@@ -5,14 +5,18 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { pageOf } from "./preview/page.ts";
-import { beginnings, PICTURED } from "./preview/pictures.ts";
+import { PICTURED, spansOf } from "./preview/pictures.ts";
 
 const MAX_BYTES = 250_000;
 
-it("consecutive annotation points become one mark", () => {
+it("consecutive annotation points become one band", () => {
   const series = (...times: number[]) => ({ metric: {}, values: times.map((time) => [time, "1"] as const) });
-  assert.deepEqual(beginnings([series(5, 10, 15, 40), series(10, 60)], 5), [5, 10, 40, 60]);
-  assert.deepEqual(beginnings([], 5), []);
+  assert.deepEqual(spansOf([series(5, 10, 15, 40), series(10)], 5), [
+    [5, 15],
+    [40, 40],
+    [10, 10],
+  ]);
+  assert.deepEqual(spansOf([], 5), []);
 });
 
 it("a name cannot break out of the page's script element", () => {

@@ -32,6 +32,9 @@ export interface PanelJson {
 export const panelsOf = (dashboard: Dashboard): PanelJson[] =>
   (dashboard.panels ?? []).flatMap((panel) => [panel, ...(panel.panels ?? [])]);
 
+/** Matches the query that has results only on VictoriaMetrics. */
+export const OF_RANGES = /sum by\(vmrange\)/;
+
 export function queriesOf(dashboard: Dashboard): PanelQuery[] {
   return panelsOf(dashboard).flatMap(({ title, type, targets = [] }) =>
     targets.map(({ expr }) => ({ panel: title, type, expr })),
@@ -62,6 +65,7 @@ const HIDDEN = {
   repeats: "loadswarm",
   restarted: "no-agent-has-restarted",
   restart_step: "1h",
+  __interval: "5s",
 };
 
 export function resolve(expr: string, variables: Readonly<Record<string, string>>): string {

@@ -10,7 +10,7 @@ import { DASHBOARDS } from "../../dashboards/main.ts";
 import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
-import { annotationsOf, OF_FEATURES, OF_LARGE_SWARMS, queriesOf, resolve } from "../dashboards/queries.ts";
+import { annotationsOf, OF_FEATURES, OF_LARGE_SWARMS, OF_RANGES, queriesOf, resolve } from "../dashboards/queries.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
@@ -273,7 +273,7 @@ describe("three agents and Prometheus", { skip }, () => {
         __range: "1m",
       };
       for (const { panel, type, expr } of queriesOf(build())) {
-        if (OF_FEATURES.test(expr) || OF_LARGE_SWARMS.test(expr)) continue;
+        if (OF_RANGES.test(expr) || OF_FEATURES.test(expr) || OF_LARGE_SWARMS.test(expr)) continue;
         const query = resolve(expr, variables);
         const isNow = type === "stat" || type === "table";
         // Graphs are queried while both the run and Prometheus were up, and stats and tables over the whole run.
@@ -321,7 +321,7 @@ describe("three agents and Prometheus", { skip }, () => {
           ] as const,
       ),
     );
-    const happened = found.filter(([, isMarked]) => isMarked).map(([name]) => name);
+    const happened = found.filter(([, isMarked]) => isMarked).map(([name]) => name.replace(/ \(\w+\)$/, ""));
     for (const name of ["Published", "Started and ended"]) assert.ok(happened.includes(name), happened.join(", "));
     for (const name of ["Crashed", "Stopped"]) assert.ok(!happened.includes(name), happened.join(", "));
   });

@@ -172,6 +172,12 @@ describe("the Helm chart", { skip }, () => {
     assert.deepEqual(templated({ mesh: null, zone: null }), templated({}));
   });
 
+  it("installs the alert rules as the component does", () =>
+    assert.deepEqual(
+      find(templated({ alerts: true }), "PrometheusRule/loadswarm"),
+      find(withComponents(["alerts"]), "PrometheusRule/loadswarm"),
+    ));
+
   it("adds labels and annotations without changing a selector, and renders Google's PodMonitoring", () => {
     const [labels, annotations] = [{ "sidecar.istio.io/inject": "false" }, { a: "b" }];
     const values = { podLabels: labels, podAnnotations: annotations, serviceAccount: { annotations } };

@@ -95,7 +95,7 @@ export class DashboardView {
     const scrapeS = seconds(interval) ?? DEFAULT_SCRAPE_S;
     const __rate_interval = `${Math.max(panelStepS + scrapeS, 4 * scrapeS)}s`;
     const stepS = Math.max(roundedS, seconds(interval) ?? seconds(panel.interval) ?? DEFAULT_SCRAPE_S);
-    return { expr: interpolate(expr, { ...this.values, __rate_interval }), stepS };
+    return { expr: interpolate(expr, { ...this.values, __rate_interval, __interval: `${stepS}s` }), stepS };
   }
 
   query(panel: Panel, target: Target): Promise<Result[]> {

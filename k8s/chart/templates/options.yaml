@@ -14,6 +14,10 @@ data: {{- . | nindent 2 }}
 ---
 {{ include "loadswarm.read" (dict "root" . "file" "components/pod-monitoring/pod-monitoring.yaml") }}
 {{- end }}
+{{- if .Values.alerts }}
+---
+{{ include "loadswarm.read" (dict "root" . "file" "components/alerts/rules.yaml") }}
+{{- end }}
 {{- if .Values.priorityClass }}
 ---
 {{ include "loadswarm.read" (dict "root" . "file" "components/priority/priority-class.yaml") }}

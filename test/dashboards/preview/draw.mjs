@@ -1,16 +1,6 @@
 // Draws a dashboard's query results in the browser, with Grafana's grid layout and with graphs by uPlot.
 
 const { uPlot, grafana, DASHBOARD } = globalThis;
-/** Each kind of annotation has a letter, so that the marks can be distinguished without colour. */
-const LETTERS = {
-  Published: "P",
-  "Started and ended": "R",
-  Stopped: "S",
-  Joined: "J",
-  Left: "L",
-  Crashed: "X",
-  "Shares changed": "c",
-};
 const TICKS_S = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
 const AXIS = {
   stroke: "#52545c",
@@ -32,7 +22,12 @@ function element(parent, tag, className, content = "") {
 function header() {
   const { title, variables, links, marks } = DASHBOARD;
   const top = element(document.body, "header", "");
-  element(top, "h1", "", title);
+  element(
+    element(top, "h1", "", title),
+    "small",
+    "",
+    "An imitation drew this picture. It is not a screenshot of Grafana.",
+  );
   const controls = element(top, "p", "");
   for (const [label, value] of variables) {
     const control = element(controls, "span", "control");
@@ -40,12 +35,8 @@ function header() {
     control.append(value);
   }
   for (const link of links) element(controls, "span", "control link", link);
-  const legend = element(top, "p", "");
-  for (const { name, colour } of marks.filter(({ times }) => times.length > 0)) {
-    const mark = element(legend, "span", "mark");
-    element(mark, "b", "", LETTERS[name]).style.background = colour;
-    mark.append(` ${name}`);
-  }
+  const switches = element(top, "p", "");
+  for (const { name } of marks) element(element(switches, "span", "control", name), "span", "switch");
 }
 
 /** Returns a uPlot hook that draws the threshold lines and the annotation marks. */
@@ -57,16 +48,15 @@ function overlays(limits) {
     ctx.rect(bbox.left - 6, bbox.top - 12, bbox.width + 12, bbox.height + 12);
     ctx.clip();
     ctx.lineWidth = 1;
-    ctx.font = "bold 9px DejaVu Sans";
-    for (const { name, colour, times } of DASHBOARD.marks) {
+    for (const { colour, spans } of DASHBOARD.marks) {
       ctx.strokeStyle = ctx.fillStyle = colour;
-      for (const time of times) {
-        const x = Math.round(u.valToPos(time, "x", true)) + 0.5;
-        ctx.setLineDash([2, 3]);
-        line(ctx, x, bbox.top, x, bbox.top + bbox.height);
-        ctx.textAlign = "center";
-        ctx.clearRect(x - 4, bbox.top - 11, 8, 10);
-        ctx.fillText(LETTERS[name], x, bbox.top - 2);
+      for (const span of spans) {
+        const [left, right] = span.map((time) => Math.round(u.valToPos(time, "x", true)) + 0.5);
+        ctx.setLineDash([5, 5]);
+        for (const x of new Set([left, right])) line(ctx, x, bbox.top, x, bbox.top + bbox.height);
+        ctx.globalAlpha = 0.1;
+        ctx.fillRect(left, bbox.top, right - left, bbox.height);
+        ctx.globalAlpha = 1;
       }
     }
     ctx.lineWidth = 1.5;

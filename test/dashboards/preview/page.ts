@@ -30,7 +30,8 @@ h2 { font-size: 14px; line-height: 30px; white-space: nowrap; overflow: hidden; 
 header p { display: flex; flex-wrap: wrap; gap: 8px; margin-bottom: 10px; }
 .control { padding: 0 8px; line-height: 30px; font-size: 14px; background: #fff; border: 1px solid #d0d1d6; }
 .control b { margin-right: 8px; } .link { background: #e9eaeb; } .control:not(.link) + .link { margin-left: auto; }
-.mark b { padding: 0 5px; color: #fff; border-radius: 3px; }
+.switch { display: inline-block; width: 26px; height: 14px; margin-left: 8px; vertical-align: -2px; border-radius: 7px; background: #3871dc; }
+h1 small { float: right; font-size: 13px; font-weight: normal; color: #6a6d75; }
 main { display: grid; grid-template-columns: repeat(24, minmax(0, 1fr)); grid-auto-rows: 30px; gap: 8px; }
 section { display: flex; flex-direction: column; padding: 0 8px 6px; background: #fff; border: 1px solid #dcdde1; overflow: hidden; }
 section.row { background: none; border: none; padding: 0; } section.row h2 { font-size: 17px; }

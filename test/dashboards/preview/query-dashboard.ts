@@ -7,7 +7,7 @@ import { DashboardView, interpolate } from "../../support/grafana.ts";
 import type { Bucket, Prometheus, Result } from "../../support/prometheus.ts";
 import { linesOf, statOf, tableOf, theme } from "../grafana/display.ts";
 import type { panelsOf } from "../queries.ts";
-import { beginnings } from "./pictures.ts";
+import { spansOf } from "./pictures.ts";
 import { CRASH_AT, DEGRADE_AT, type PreviewScenario } from "./scenario.ts";
 
 export interface Cell {
@@ -29,7 +29,7 @@ export interface PanelData {
 export interface Mark {
   readonly name: string;
   readonly colour: string;
-  readonly times: readonly number[];
+  readonly spans: [number, number][];
 }
 
 export interface DashboardData {
@@ -81,8 +81,8 @@ async function queryDashboard(
   const marks: Mark[] = [];
   for (const one of view.annotations) {
     const { stepS } = view.prepare(one, one.targets[0]);
-    const times = beginnings(await view.query(one, one.targets[0]), stepS);
-    marks.push({ name: one.title, colour: theme.visualization.getColorByName(colours.get(one.title)), times });
+    const spans = spansOf(await view.query(one, one.targets[0]), stepS);
+    marks.push({ name: one.title, colour: theme.visualization.getColorByName(colours.get(one.title)), spans });
   }
   const panels: PanelData[] = [];
   for (const panel of dashboard.panels) {
