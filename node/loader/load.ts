@@ -5,7 +5,6 @@ import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { LogLine } from "../engine/resources.ts";
 import type { Plan } from "../plan/types.ts";
 import { renewalWarningsOf } from "../plan/warnings/renewal.ts";
-import { overrideAbortWindow } from "./abort-window.ts";
 import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
@@ -16,6 +15,7 @@ import { type Document, overrideSettings } from "./overrides.ts";
 import { PlanError } from "./plan-error.ts";
 import { proxyNotice } from "./proxy-notice.ts";
 import type { Context, Environment, Origin, Source } from "./source.ts";
+import { overrideThresholds } from "./threshold-flags.ts";
 import { LOADER_TOOLS } from "./tools.ts";
 
 /** Describes the caller of `load`, and what the test that it loads is allowed to use. */
@@ -87,8 +87,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);
-  const { "abort-window": windowMs } = context.options;
-  const unchanged = typeof windowMs === "number" ? overrideAbortWindow(document, windowMs) : null;
+  const unchanged = overrideThresholds(document, context.options);
   if (unchanged !== null) context.warn(unchanged);
   const proxied = await withProxies(document, loaded.plan, source, context);
   const text = proxied?.document ?? JSON.stringify(document);

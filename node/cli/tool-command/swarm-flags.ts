@@ -10,6 +10,7 @@ import {
   MIN_AGENTS,
   OWN_CLIENT,
   QUEUE,
+  THRESHOLD,
   WARM_UP,
   ZONES,
 } from "../../loader/options/source-options.ts";
@@ -39,6 +40,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...OWN_CLIENT,
   BACKEND_HEADER,
   LATE_LIMIT,
+  THRESHOLD,
   ABORT_WINDOW,
   WARM_UP,
   AGENTS,

@@ -18,6 +18,7 @@ const LABELS = {
   timeout: "Timeout",
   target: "Host",
   env: "Variables",
+  threshold: "Thresholds",
 } as const;
 
 type Name = keyof typeof LABELS;
@@ -72,6 +73,11 @@ export function Switch({ of, name, text }: { of: Fields; name: string; text: str
       {text}
     </label>
   );
+}
+
+export function ThresholdsField({ of }: { of: Fields }): VNode {
+  const help = "METRIC=EXPRESSION on each line. The run fails if one is crossed.";
+  return <Field of={of} name="threshold" kind="lines" help={help} example="http_req_duration=p(95)<500" />;
 }
 
 export function QueueSwitch({ of }: { of: Fields }): VNode {

@@ -28,6 +28,7 @@ export function PlanForm({ status, mayStart }: { status: Status; mayStart: boole
       ...of.values,
       duration: form.withUnit(of.values["duration"]),
       env: form.linesOf(of.values["env"]),
+      threshold: form.linesOf(of.values["threshold"]),
       queue: !!of.values["queue"],
     };
     return form.uploadOf(main.name, options, new Map(files).set(main.name, new Blob([main.text])));
@@ -188,6 +189,7 @@ function Overrides({ of }: { of: form.Fields }): VNode {
       </div>
       <form.Field of={of} name="target" help="Replaces the target of a plan, or is the host of a locustfile" />
       <form.Field of={of} name="env" kind="lines" help="NAME=VALUE on each line, for env.NAME and __ENV" />
+      <form.ThresholdsField of={of} />
     </section>
   );
 }

@@ -11,6 +11,7 @@ import {
   QueueSwitch,
   StartButton,
   Switch,
+  ThresholdsField,
   uploadOf,
   useFields,
   withUnit,
@@ -30,6 +31,7 @@ export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
       ...load,
       ...request,
       duration: withUnit(duration),
+      threshold: linesOf(of.values["threshold"]),
       insecure: !!insecure,
       http2: !!http2,
       queue: !!queue,
@@ -71,6 +73,7 @@ export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
         <Switch of={of} name="http2" text="Use HTTP/2" />
         <Switch of={of} name="insecure" text="Do not verify the target's certificate" />
       </details>
+      <ThresholdsField of={of} />
       <QueueSwitch of={of} />
       <div role="alert">
         <Problems problems={inTermsOfFields(problems)} />

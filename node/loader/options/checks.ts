@@ -50,6 +50,12 @@ export function blamingFlags<T>(load: () => T): T {
   } catch (error) {
     if (!(error instanceof PlanError)) throw error;
     const { path, message } = error.faults[0]!;
+    const [, key, place = ""] = /^(thresholds)\.?(.*)/s.exec(path) ?? [];
+    if (key !== undefined) {
+      // There may be many such flags, so the message names the metric and the option too.
+      const named = `--threshold ${place.replace(/\[\d+\](?:\.threshold$)?/, "")}`.trim();
+      throw new FlagError("--threshold", `${named}: ${message}`, "", { cause: error });
+    }
     const flag = path
       .split(/[.[]/)
       .map((key) => FLAG_OF_KEY.get(key))

@@ -123,6 +123,13 @@ export const RENEW_EVERY = flag(
   "let one agent run the setup again at this interval, and give all VUs its new result",
 );
 
+export const THRESHOLD = flag(
+  "threshold",
+  "repeated",
+  "METRIC=EXPRESSION",
+  "add a threshold, such as 'http_req_duration=p(95)<500'; may be repeated",
+);
+
 export const ABORT_WINDOW = flag(
   "abort-window",
   "duration",
@@ -152,6 +159,7 @@ export const INPUTS = [
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
   flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
   LATE_LIMIT,
+  THRESHOLD,
   ABORT_WINDOW,
   MAX_FILES_SIZE,
   ...PROGRAM_INPUTS,

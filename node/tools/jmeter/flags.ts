@@ -1,6 +1,6 @@
 // Defines the options that commands accept for JMeter plans.
 
-import { flag, option, toggle } from "../../loader/options/spec.ts";
+import { option, toggle } from "../../loader/options/spec.ts";
 
 export const PROGRAM = {
   option: option(
@@ -19,16 +19,9 @@ export const PROGRAM = {
   tests: "JMeter plans",
 } as const;
 
-export const THRESHOLD = flag(
-  "threshold",
-  "repeated",
-  "METRIC=LIMIT",
-  "fail a JMeter plan by a threshold, such as 'http_req_duration=p(95)<500'; may be repeated",
-);
-
 export const PER_PROCESS_LOCKS = toggle(
   "per-process-locks",
   "accept that each agent has its own files, and its own locks, queues and properties of a JMeter plan",
 );
 
-export const INPUTS = [THRESHOLD, PER_PROCESS_LOCKS] as const;
+export const INPUTS = [PER_PROCESS_LOCKS] as const;

@@ -15,7 +15,7 @@ import { isFile } from "../../../loader/files/project-files.ts";
 import { load, type Loaded } from "../../../loader/load.ts";
 import { OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
-import { PER_PROCESS_LOCKS, PROGRAM, THRESHOLD } from "../flags.ts";
+import { PER_PROCESS_LOCKS, PROGRAM } from "../flags.ts";
 import { argsOf, type LoadedJmx, type Options } from "../loader/read.ts";
 import { findJmeter } from "../runtime/find-jmeter.ts";
 import { FLAGS, passedOn } from "./flags.ts";
@@ -24,7 +24,7 @@ import { writeLog } from "./log-file.ts";
 import { checkReport, makeReport } from "./report.ts";
 
 const APPLICABLE = SWARM_FLAGS.filter((spec) => !(OWN_CLIENT as readonly OptionSpec[]).includes(spec));
-const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, THRESHOLD, PER_PROCESS_LOCKS];
+const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, PER_PROCESS_LOCKS];
 
 const USAGE = "loadswarm jmeter -n -t PLAN.jmx [options]";
 

@@ -77,7 +77,6 @@ export const read: Reader = async (input, context) => {
   const options: Options = context.options;
   context.needScripts();
   checkOptions(input.name, context);
-  const thresholds = thresholdsOf(options.threshold ?? []);
   const project = await projectOf(resolve(input.name), context);
   const { inspection, local, texts, given, isDivided, isRemote } = project;
   const { cwd, file } = local;
@@ -127,7 +126,7 @@ export const read: Reader = async (input, context) => {
     ...(features.has("files") && { outputs, folders: folders() }),
     layout: inspection.layout,
   };
-  const document = { name: planNameOf(file, "jmeter"), jmeter, ...(options.threshold?.length && { thresholds }) };
+  const document = { name: planNameOf(file, "jmeter"), jmeter };
   const named = new Map(sources.entries().map(([path, source]) => [nameOf(path), source]));
   const maxBytes = options["max-files-size"] ?? undefined;
   const { document: text, blobs } = withProjectFiles(document, named, [jmeter.file, ...jmeter.jars], maxBytes);
@@ -313,19 +312,6 @@ function checkOptions(name: string, { options, origin }: Context): void {
       throw usageError(`--${flag} cannot be used with a JMeter plan`, hint);
   const bare = options.env?.find((entry) => !/^[^=]+=/.test(entry));
   if (bare !== undefined) throw usageError(`--env ${bare} has no value`, "Write -e PROPERTY=VALUE.");
-}
-
-function thresholdsOf(entries: readonly string[]): Record<string, string[]> {
-  const thresholds = new Map<string, string[]>();
-  for (const entry of entries) {
-    const [, metric, limit] = /^(\w+(?:\{.*\})?)=(.+)$/.exec(entry) ?? [];
-    if (metric === undefined) {
-      const hint = "Write --threshold 'http_req_duration=p(95)<500' or --threshold 'http_req_failed=rate<0.01'.";
-      throw usageError(`--threshold ${entry} is not METRIC=LIMIT`, hint);
-    }
-    thresholds.set(metric, [...(thresholds.get(metric) ?? []), limit!]);
-  }
-  return Object.fromEntries(thresholds);
 }
 
 export function argsOf(flags: readonly Flag[], cwd: string): string[] {

@@ -2,13 +2,13 @@
 
 import type { Source } from "../../../loader/source.ts";
 import { INCLUDES } from "../../flags.ts";
-import { PER_PROCESS_LOCKS, THRESHOLD } from "../flags.ts";
+import { PER_PROCESS_LOCKS } from "../flags.ts";
 
 export const sources: readonly Source[] = [
   {
     kind: "jmeter",
     noun: () => "a JMeter plan",
-    options: [...INCLUDES, THRESHOLD, PER_PROCESS_LOCKS],
+    options: [...INCLUDES, PER_PROCESS_LOCKS],
     recognises: (input) =>
       input.url === null &&
       (/\.jmx$/i.test(input.name) || /^\s*<[^]{0,4096}?jmeterTestPlan\b/.test(input.head().toString())),

@@ -73,7 +73,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
     quitting: isOneProcess,
     env: variablesOf(values, {}),
   };
-  const load = async () => loadedOf(inspection, settings, { ...values, "min-agents": minAgents }, given.env);
+  const load = async () => loadedOf(inspection, settings, { ...values, "min-agents": minAgents }, given, given.env);
   const source = relative(".", inspection.locustfiles[0]!);
   if (values["dry-run"]) return launch(destination, source, {}, given, { load });
   checkOutputs(options, inspection.files, given);

@@ -58,7 +58,7 @@ export async function serveConsole(
       async (swarm) => {
         runs.swarm = swarm;
         io.stderr.write(`console: ${swarm.consoleUrl}/\n`);
-        if (options["autostart"]) await runs.start(async () => loadedOf(inspection, settings, values));
+        if (options["autostart"]) await runs.start(async () => loadedOf(inspection, settings, values, io));
         const { autoquit = -1 } = options;
         if (autoquit >= 0)
           void runs.ended.then(() => sleep(1000 * autoquit, null, { ref: false })).then(() => quitting.resolve());
@@ -175,5 +175,5 @@ async function load({ inspection }: Started, settings: Written, values: Values, 
   const file = inspection.locustfiles;
   const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);
   const context = { options: values, env: io.env, origin: "user", log: () => {} } as const;
-  return loadedOf(await inspect(file, settingsOf(plan), process.cwd(), context), settings, values);
+  return loadedOf(await inspect(file, settingsOf(plan), process.cwd(), context), settings, values, io);
 }

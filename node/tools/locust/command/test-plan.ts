@@ -3,18 +3,28 @@
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { checkFiles } from "../../../cli/output/output-files.ts";
+import { warn } from "../../../cli/warnings.ts";
 import type { Io } from "../../../common/io.ts";
+import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { matching, planNameOf } from "../../../loader/files/project-files.ts";
 import type { Loaded } from "../../../loader/load.ts";
+import { blamingFlags } from "../../../loader/options/checks.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
 import { overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
+import { overrideThresholds } from "../../../loader/threshold-flags.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import { planOf } from "../loader/plan.ts";
 import type { Options } from "./flags.ts";
 
 /** @throws LoadswarmError USAGE without a host; PlanError */
-export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues, shell?: Io["env"]): Loaded {
+export function loadedOf(
+  inspection: Inspection,
+  locust: Written,
+  values: SourceValues,
+  io: Io,
+  shell?: Io["env"],
+): Loaded {
   const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
   const header = typeof values["backend-header"] === "string" ? { backendHeader: values["backend-header"] } : {};
   const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
@@ -29,7 +39,11 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
     shell,
     options: values,
   });
-  return { ...loaded, kind: "locust", hasCode: true };
+  const written = JSON.parse(loaded.document) as Record<string, unknown>;
+  const unchanged = overrideThresholds(written, values);
+  if (unchanged !== null) warn(unchanged, io);
+  const { plan, document: canonical } = blamingFlags(() => parseOrThrow(JSON.stringify(written), document.name, null));
+  return { ...loaded, plan, document: canonical, kind: "locust", hasCode: true };
 }
 
 /** Checks that the output files are writable, because Locust would fail only after the run. Throws USAGE. */

@@ -1,0 +1,36 @@
+// Applies the flags that say how a run is judged to the document of a plan.
+
+import { FlagError } from "../common/errors.ts";
+import { mapOrEmpty } from "../plan/syntax/is-map.ts";
+import { maskSelector } from "../plan/syntax/secrets.ts";
+import { overrideAbortWindow } from "./abort-window.ts";
+import type { SourceValues } from "./options/source-options.ts";
+
+type Written = Record<string, unknown>;
+
+/** Returns a warning if --abort-window leaves some threshold unchanged. @throws LoadswarmError USAGE */
+export function overrideThresholds(document: Written, values: SourceValues): string | null {
+  const { threshold = [], "abort-window": windowMs } = values;
+  for (const entry of threshold) addThreshold(document, entry);
+  return typeof windowMs === "number" ? overrideAbortWindow(document, windowMs) : null;
+}
+
+/** The options of a plan's threshold may follow the expression, as in `rate<0.05,abortOnFail,delayAbortEval=10s`. */
+function addThreshold(document: Written, entry: string): void {
+  const [, selector, rest] = /^\s*(\w+(?:\s*\{.*\})?)\s*=(.+)$/.exec(entry) ?? [];
+  if (selector === undefined) {
+    const hint = "Write --threshold 'http_req_duration=p(95)<500' or --threshold 'http_req_failed=rate<0.01'.";
+    throw new FlagError("--threshold", `--threshold ${maskSelector(entry)} is not METRIC=EXPRESSION`, hint);
+  }
+  const [threshold, ...options] = rest!.split(",");
+  const item = options.length === 0 ? threshold : { ...Object.fromEntries(options.map(optionOf)), threshold };
+  const thresholds = new Map(Object.entries(mapOrEmpty(document["thresholds"])));
+  thresholds.set(selector, [thresholds.get(selector) ?? [], item].flat());
+  document["thresholds"] = Object.fromEntries(thresholds);
+}
+
+function optionOf(text: string): [string, string | boolean] {
+  const [key, ...parts] = text.split("=").map((part) => part.trim());
+  const value = parts.length === 0 ? "true" : parts.join("=");
+  return [key!, /^(?:true|false)$/.test(value) ? value === "true" : value];
+}
