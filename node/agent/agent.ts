@@ -298,6 +298,7 @@ export class Agent {
         released: (run) => this.#released(run),
         refusalOf: (spec) => refusalOfRun(spec, this.#config),
         ownCodeFor: ownCodeOf(this.#config.planAtStart),
+        summaryOf: (run) => this.results.gather(run),
       });
       await this.#support.start();
       return this.#support;

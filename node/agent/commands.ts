@@ -140,8 +140,7 @@ export class Commands {
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
-    const hasNeeds = needsPreparation({ ...parsed, level });
-    const unready = hasNeeds ? await (await this.#options.support()).preparations.beforePublishing(request) : [];
+    const unready = await this.#unreadyFor(request, needsPreparation({ ...parsed, level }));
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
@@ -177,6 +176,17 @@ export class Commands {
       ? await survivingRun(reply, this.#shell.machine.runs, askMembers, () => this.#clock.nowMs())
       : reply;
     return { ok: true, run, created, warnings };
+  }
+
+  /** Returns why this agent could not run a plan. It tries the queries, because the user's machine may not reach Prometheus. */
+  async #unreadyFor(request: Parameters<typeof checkPublishRequest>[0], hasNeeds: boolean): Promise<PlanDiagnostic[]> {
+    const { plan } = request;
+    const faults = hasNeeds ? await (await this.#options.support()).preparations.beforePublishing(request) : [];
+    const prometheus = plan.observe?.prometheus;
+    if (faults.length > 0 || prometheus === undefined) return faults;
+    // An agent that joins an active run is not held up if Prometheus has failed since the run began.
+    if (runToJoin(this.#shell.machine.runs.active(this.#clock.nowMs()), request) !== undefined) return [];
+    return (await this.#options.support()).queryFaults(plan, prometheus);
   }
 
   /** Stops one run, or every run if `run` is "all". Throws RUN_UNKNOWN. */

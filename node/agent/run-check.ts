@@ -7,7 +7,7 @@ import { refusalsOfHosts } from "./target-check.ts";
 
 /** Resolves to the reason why this agent may not send the run's load, or to null. */
 export async function refusalOfRun({ plan, origins = [] }: RunSpec, config: CheckedConfig): Promise<string | null> {
-  // The URL of `observe` is left out, because the load does not depend on it.
+  // The URLs of `observe` are left out, because the load does not depend on them.
   const [refused] = await refusalsOfHosts(
     plan,
     [...plan.targets, ...origins],

@@ -7,6 +7,7 @@ import { RequestError } from "../metrics/errors/outcome.ts";
 import type { TargetGuard } from "../net/guard.ts";
 import { dialledHostsOf } from "../net/network.ts";
 import { proxyAddressFor } from "../net/proxy-choice.ts";
+import { observedUrlsOf } from "../plan/syntax/observe.ts";
 import type { Plan } from "../plan/types.ts";
 
 /** The timeout is short, so a silent name server cannot delay every run. Each connection is checked again later. */
@@ -31,7 +32,7 @@ export async function refusedTargets(
   const ofScript = origins.length === 0 ? [] : await refusalsOf(origins);
   if (ofScript.length > 0)
     throw new LoadswarmError("TARGET_REFUSED", ofScript.join("; "), `Nothing was started; ${ADVICE}.`);
-  const ofPlan = await refusalsOf(plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url]);
+  const ofPlan = await refusalsOf([...plan.targets, ...observedUrlsOf(plan)]);
   return ofPlan.map((message) => ({ path: "target", line: 1, column: 1, message: `${message}; ${ADVICE}` }));
 }
 

@@ -45,7 +45,15 @@ export const METRIC = v.variant("type", [
   v.object({ type: optional(v.literal("trend")), ...TREND.entries }),
   // A counter or a gauge that a script declared and never used has `noData`, and its values are 0.
   v.object({ type: v.literal("counter"), count: v.number(), rate: v.number(), noData: flag }),
-  v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number(), noData: flag }),
+  // The gauge of a query to Prometheus has `isQueried`, and no known unit.
+  v.object({
+    type: v.literal("gauge"),
+    value: v.number(),
+    min: v.number(),
+    max: v.number(),
+    noData: flag,
+    isQueried: flag,
+  }),
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);
 
@@ -177,6 +185,8 @@ export const SERIES_POINT = v.object({
   /** The target's highest observed CPU use, in percent of one core, and its highest memory use, in bytes. See `observe`. */
   targetCpu: optional(amount),
   targetMemory: optional(amount),
+  /** The highest value of each query to Prometheus, by the query's name. */
+  queried: optional(counts),
 });
 
 /** `before` is the mean of the baselines. `change` and `noise` are fractions of `before`, or null if unknown. */
@@ -209,6 +219,8 @@ export const OBSERVED = v.object({
   scrapes: amount,
   failed: amount,
   error: optional(v.string()),
+  /** The last time for which Prometheus was asked, in seconds since the start. */
+  queriedSeconds: optional(amount),
   sources: optional(v.array(OBSERVED_SOURCE)),
 });
 

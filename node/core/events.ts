@@ -73,11 +73,12 @@ export interface PhaseResult {
   readonly series: readonly Series[];
 }
 
-/** One scrape of the target's own metrics. A value is null if the scrape did not yield it. */
+/** One scrape of the target's own metrics, or the answers to all queries for one time. */
 export interface Observation {
   readonly atMs: number;
-  readonly cpuPercent: number | null;
-  readonly memoryBytes: number | null;
+  readonly isQueried?: true;
+  /** The values by the names that follow `target_` in their gauges. A scrape has `cpu` and `memory`, if it yielded them. */
+  readonly values: Readonly<Record<string, number>>;
   /** Why the scrape failed, or null if it did not. */
   readonly error: string | null;
 }

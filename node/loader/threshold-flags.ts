@@ -1,7 +1,8 @@
-// Applies the flags that say how a run is judged to the document of a plan.
+// Applies the flags that add thresholds, and queries for them to judge, to the document of a plan.
 
 import { FlagError } from "../common/errors.ts";
 import { mapOrEmpty } from "../plan/syntax/is-map.ts";
+import { QUERY_NAME } from "../plan/syntax/observe.ts";
 import { maskSelector } from "../plan/syntax/secrets.ts";
 import { overrideAbortWindow } from "./abort-window.ts";
 import type { SourceValues } from "./options/source-options.ts";
@@ -11,8 +12,28 @@ type Written = Record<string, unknown>;
 /** Returns a warning if --abort-window leaves some threshold unchanged. @throws LoadswarmError USAGE */
 export function overrideThresholds(document: Written, values: SourceValues): string | null {
   const { threshold = [], "abort-window": windowMs } = values;
+  overrideQueries(document, values);
   for (const entry of threshold) addThreshold(document, entry);
   return typeof windowMs === "number" ? overrideAbortWindow(document, windowMs) : null;
+}
+
+/** A query replaces one of the same name in the plan. */
+function overrideQueries(document: Written, { prometheus = null, query = [] }: SourceValues): void {
+  if (prometheus === null && query.length === 0) return;
+  const hint = "Write --prometheus http://prometheus:9090 --query 'pods=count(up{job=\"shop\"})'.";
+  const given = new Map<string, string>();
+  for (const entry of query) {
+    const [, name = "", promql] = /^(\w+)=(.*)$/s.exec(entry) ?? [];
+    if (!QUERY_NAME.test(name)) throw new FlagError("--query", `--query ${entry} is not NAME=PROMQL`, hint);
+    if (given.has(name)) throw new FlagError("--query", `--query has the name ${name} twice`, "Rename one.");
+    given.set(name, promql!);
+  }
+  const written = mapOrEmpty(document["observe"]);
+  const queries = { ...mapOrEmpty(written["queries"]), ...Object.fromEntries(given) };
+  if (Object.keys(queries).length === 0) throw new FlagError("--prometheus", "--prometheus needs --query", hint);
+  if ((prometheus ?? written["prometheus"]) === undefined)
+    throw new FlagError("--query", "--query needs --prometheus", hint);
+  document["observe"] = { ...written, ...(prometheus !== null && { prometheus }), queries };
 }
 
 /** The options of a plan's threshold may follow the expression, as in `rate<0.05,abortOnFail,delayAbortEval=10s`. */

@@ -135,14 +135,19 @@ export function mergeInterval(a: Interval, b: Interval): Interval {
   };
 }
 
-export type Observed = Pick<Point, "targetCpu" | "targetMemory">;
+export type Observed = Pick<Point, "targetCpu" | "targetMemory" | "queried">;
 
-/** Takes the maximum of the target's CPU and memory, not the sum, because both agents scraped the same target. */
+/** Takes the maximum of the target's values, not the sum, because both agents observed the same target. */
 export function highestObserved(a: Observed, b: Observed): Observed {
-  const highest: { -readonly [K in keyof Observed]: number } = {};
+  const highest: { -readonly [K in keyof Observed]: Observed[K] } = {};
   for (const key of ["targetCpu", "targetMemory"] as const)
     if ((a[key] ?? b[key]) !== undefined) highest[key] = Math.max(a[key] ?? 0, b[key] ?? 0);
-  return highest;
+  if ((a.queried ?? b.queried) === undefined) return highest;
+  const queried = new Map(Object.entries(a.queried ?? {}));
+  for (const [name, value] of Object.entries(b.queried ?? {}))
+    queried.set(name, Math.max(value, queried.get(name) ?? value));
+  // The names are sorted, so that the order of merging changes no summary.
+  return { ...highest, queried: Object.fromEntries([...queried].sort(([x], [y]) => (x < y ? -1 : 1))) };
 }
 
 function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {

@@ -99,6 +99,8 @@ export interface Point {
   /** The target's highest CPU and memory use in the interval, if this agent scraped the target's metrics. */
   readonly targetCpu?: number;
   readonly targetMemory?: number;
+  /** The highest value of each query in the interval, by the query's name, if this agent asked Prometheus. */
+  readonly queried?: Readonly<Record<string, number>>;
 }
 
 /** An interval is the sum of several agents' points with the same index. */

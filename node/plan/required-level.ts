@@ -54,6 +54,12 @@ const FEATURES: readonly Feature[] = [
     isUsedBy: (plan) => "copiesPackages" in k6OptionsOf(plan),
   },
   { name: "a threshold with a window", level: 9, isUsedBy: hasWindows },
+  { name: "queries to Prometheus", level: 9, isUsedBy: (plan) => plan.observe?.prometheus !== undefined },
+  {
+    name: "observe in a script",
+    level: 9,
+    isUsedBy: (plan) => plan.runsInSandbox === true && plan.observe?.url !== undefined,
+  },
   { name: "startAfter in a script", level: OWN_VUS_LEVEL, isUsedBy: hasScriptFollowers },
   {
     name: "renewEvery in an Artillery file",

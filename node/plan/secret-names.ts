@@ -2,9 +2,18 @@
 
 import type { Plan } from "./types.ts";
 
-/** Returns the secrets named in steps, `tls` and proxies. A script's secrets are known only at run time. */
-export function secretNames({ tls, proxy, proxies = {}, secrets = [] }: Plan): string[] {
-  const texts = [tls?.ca, tls?.cert, tls?.key, tls?.pfx, tls?.passphrase, proxy, ...Object.values(proxies)].join("\n");
+/** Returns the secrets named in steps, `tls`, proxies and `observe`. A script's secrets are known only at run time. */
+export function secretNames({ tls, proxy, proxies = {}, observe, secrets = [] }: Plan): string[] {
+  const texts = [
+    tls?.ca,
+    tls?.cert,
+    tls?.key,
+    tls?.pfx,
+    tls?.passphrase,
+    proxy,
+    ...Object.values(proxies),
+    observe?.prometheus?.login,
+  ].join("\n");
   const ofSettings = Array.from(texts.matchAll(/\{\{\s*secret\.([\w.-]+)\s*\}\}/g), ([, name]) => name!);
   return [...new Set([...secrets, ...ofSettings])].sort();
 }

@@ -94,8 +94,22 @@ export interface Plan extends Traits {
   readonly warmUpMs?: number;
   /** If set, the fraction `sample` of the requests is marked as sampled in a `traceparent` header. */
   readonly trace?: { readonly sample: number; readonly link?: string; readonly sampledOnly?: boolean };
-  /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
-  readonly observe?: { readonly url: string; readonly intervalMs: number };
+  /** What one agent at a time reads about the target. It has `url`, `prometheus` or both. */
+  readonly observe?: {
+    /** The target's own Prometheus endpoint. The URL is absolute. */
+    readonly url?: string;
+    readonly prometheus?: Prometheus;
+    readonly intervalMs: number;
+  };
+}
+
+export interface Prometheus {
+  /** The base URL of the server, without credentials. */
+  readonly url: string;
+  /** `USER:PASSWORD`, or a bearer token if it has no colon. The password or token is a reference to a secret. */
+  readonly login?: string;
+  /** Maps a name to its PromQL. The results are the gauge `target_NAME`. */
+  readonly queries: Readonly<Record<string, string>>;
 }
 
 /** What one agent does for the whole run, besides the load. */
@@ -616,6 +630,8 @@ export interface Threshold {
   readonly tags: Readonly<Record<string, string>>;
   /** Set if the selector's `zone` tag means the agents' zone. That is the case if no step has its own tag `zone`. */
   readonly selectsAgents?: true;
+  /** Set if the metric is the gauge of a query. Its name cannot tell, since a script may have its own `target_` metrics. */
+  readonly isQueried?: true;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;
   readonly aggregator: Aggregator;

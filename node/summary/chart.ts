@@ -65,11 +65,11 @@ export function lineChart(chart: ChartProps): Markup {
   const isOverTime = place === clock;
   const first = isOverRuns ? atS[0]! : 0;
   const span = Math.max(1, atS.at(-1)! - first);
-  const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
-  const levels = valueTicks(max, isInteger);
-  const top = levels.at(-1)!;
+  const all = lines.flatMap(({ values }) => values.map((value) => value ?? 0));
+  const levels = valueTicks(Math.max(0, ...all), isInteger, Math.min(0, ...all));
+  const [bottom, top] = [levels[0]!, levels.at(-1)!];
   const x = (at: number): number => rounded(FULL * Math.min(1, Math.max(0, (at - first) / span)));
-  const y = (value: number): number => rounded(FULL * (1 - value / top));
+  const y = (value: number): number => rounded(FULL * (1 - (value - bottom) / (top - bottom)));
   const box = (from: number, to: number): Markup => html`x="${x(from)}" width="${rounded(x(to) - x(from))}"`;
   const timeStep = TIME_STEPS_S.find((each) => span / each < MAX_LABELS) ?? span;
   const ticks = multiples(isOverTime ? timeStep : Math.max(1, valueStep(span)), span).map((at) => first + at);
@@ -165,10 +165,13 @@ export function intervalS(atS: readonly number[]): number {
   );
 }
 
-/** Returns the round values of an axis, from 0 to `max` or just above it. */
-export function valueTicks(max: number, isInteger = false): number[] {
-  const step = Math.max(valueStep(max), isInteger ? 1 : 0);
-  return multiples(step, step * Math.max(1, Math.ceil(max / step)));
+/** Returns the round values of an axis, from `min` or just below it to `max` or just above it. They include 0. */
+export function valueTicks(max: number, isInteger = false, min = 0): number[] {
+  const step = Math.max(valueStep(max - min), isInteger ? 1 : 0);
+  const negative = multiples(step, step * Math.ceil(-min / step))
+    .slice(1)
+    .map((value) => -value);
+  return [...negative.toReversed(), ...multiples(step, step * Math.max(min < 0 ? 0 : 1, Math.ceil(max / step)))];
 }
 
 /** Returns the distance between ticks on an axis, which is 1, 2 or 5 times a power of ten. */

@@ -79,6 +79,11 @@ export function isCustom(selector: string): boolean {
   return !isBuiltIn && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name) && !LLM_METRICS.has(name);
 }
 
+export function isQueried(summary: Pick<Summary, "metrics">, name: string): boolean {
+  const metric = metricOf(summary, name);
+  return metric?.type === "gauge" && metric.isQueried === true;
+}
+
 /** Returns true for the metrics of subscribers. They are declared like custom metrics, but their units are known. */
 export function isOfDelivery(selector: string): boolean {
   return Object.hasOwn(LEDGER_METRICS, baseName(selector));
@@ -97,7 +102,11 @@ export function metricTablesOf(summary: Summary): {
   others: { name: string; type: string; text: string }[];
 }[] {
   const byOrigin = Map.groupBy(Object.entries<Metric>(summary.metrics), ([name]): string =>
-    isOfCalls(summary, name) ? "calls" : isCustom(name) && !isOfDelivery(name) ? "custom" : "builtIn",
+    isOfCalls(summary, name)
+      ? "calls"
+      : isCustom(name) && !isOfDelivery(name) && !isQueried(summary, name)
+        ? "custom"
+        : "builtIn",
   );
   return Object.entries(TABLE_TITLES).map(([origin, titles]) => {
     const all = byOrigin.get(origin) ?? [];
@@ -147,7 +156,7 @@ export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): str
       return [format(metric.count), `${format(metric.rate)}/s`];
     }
     case "gauge": {
-      const format = GAUGE_UNITS.get(baseName(selector)) ?? trim;
+      const format = metric.isQueried ? trim : (GAUGE_UNITS.get(baseName(selector)) ?? trim);
       return metric.noData
         ? ["no data"]
         : [format(metric.value), `min=${format(metric.min)}`, `max=${format(metric.max)}`];
@@ -177,6 +186,7 @@ export function thresholdValue(
   if (value === null) return "no data";
   const name = baseName(metric);
   const aggregator = aggregatorOf(expression);
+  if (isQueried(summary, name)) return trim(value);
   if (GAUGE_UNITS.has(name)) return GAUGE_UNITS.get(name)!(value);
   if (name === "call_duration" && !/^(?:rate|count|value)/.test(aggregator)) return duration(value);
   if ((isCustom(name) && !isOfDelivery(name)) || LLM_METRICS.get(name) === "counter") {

@@ -26,6 +26,7 @@ import { BUCKETS } from "../metrics/sketch.ts";
 import { LIMITS as PLAN_LIMITS } from "../plan/defaults.ts";
 import { CEILING_KINDS } from "../plan/schedule/ceilings.ts";
 import { MAX_FACTORS, MAX_RAMPED_SCENARIOS } from "../plan/schedule/scaling.ts";
+import { MAX_QUERIES } from "../plan/syntax/observe.ts";
 import { invalid } from "./check.ts";
 import { NUMBERS_PER_RANGE } from "./handover.ts";
 
@@ -123,6 +124,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Part.intervals": MAX_POINTS,
   ...totals("Report"),
   "Report.points": MAX_POINTS,
+  "Point.queried": MAX_QUERIES,
   "Scenario.dropped": 2 * DROP_REASONS.length,
   // The limit is doubled because a newer version may have more request phases.
   "Scenario.phases": 2 * PHASES.length,

@@ -71,7 +71,8 @@ export function totalsToWire(totals: Totals): Loose {
 
 /** Encodes a series point of one agent, or an interval that is summed over several agents. */
 export function pointToWire(point: Point): Loose {
-  return { ...point, duration: sketchToWire(point.duration) };
+  const queried = point.queried && Object.entries(point.queried).map(([name, value]) => ({ name, value }));
+  return { ...point, duration: sketchToWire(point.duration), queried };
 }
 
 export function reportFromWire(wire: Loose): Report {
@@ -151,7 +152,14 @@ function pointFromWire(wire: Loose): Point {
     ...nonZero({ vuMs: count(wire, "vuMs"), missedVuMs: count(wire, "missedVuMs"), vus: count(wire, "vus") }),
     ...(wire["targetCpu"] !== null && { targetCpu: number(wire, "targetCpu", 0, Number.MAX_SAFE_INTEGER) }),
     ...(wire["targetMemory"] !== null && { targetMemory: number(wire, "targetMemory", 0, Number.MAX_SAFE_INTEGER) }),
+    ...queriedFromWire(messages(wire, "queried")),
   };
+}
+
+function queriedFromWire(list: readonly Loose[]): Pick<Point, "queried"> {
+  if (list.length === 0) return {};
+  const valueOf = (one: Loose): number => number(one, "value", -Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
+  return { queried: Object.fromEntries(list.map((one) => [identifier(one, "name"), valueOf(one)])) };
 }
 
 function sketchToWire(sketch: SketchData): Loose {

@@ -69,7 +69,7 @@ const LAYERS: Record<string, string[]> = {
     "foreign.ts",
     "overridden.ts tools.ts",
     "convert source.ts",
-    "files overrides.ts packages",
+    "files overrides.ts packages threshold-flags.ts",
     "cache",
     "options",
     ".",

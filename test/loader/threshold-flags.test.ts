@@ -1,8 +1,10 @@
-// Tests the flags that add thresholds to a test.
+// Tests the flags that add thresholds and queries to a test.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { load } from "../../node/loader/load.ts";
+import { requiredLevel } from "../../node/plan/required-level.ts";
+import { secretNames } from "../../node/plan/secret-names.ts";
 import "../../node/tools/table.ts";
 
 const URL = "http://127.0.0.1:9/";
@@ -19,12 +21,32 @@ it("--threshold adds to the thresholds of a file, with their options", async () 
   assert.deepEqual([tags, delayAbortEvalMs, windowMs], [{ status: "200" }, 5000, 30_000]);
 });
 
+it("a query is a gauge with the aggregations of a trend, and needs agents of this release", async () => {
+  const options = { prometheus: "http://me:{{ secret.pw }}@127.0.0.1:9/sub/", query: ['a=sum(up{job="b"})'] };
+  const { plan } = await load(URL, { ...options, threshold: ["target_a=p(95)>-1"] });
+  assert.equal(plan.observe.prometheus.url, "http://127.0.0.1:9/sub");
+  assert.deepEqual([secretNames(plan), requiredLevel(plan).level, plan.thresholds[0].isQueried], [["pw"], 9, true]);
+});
+
 for (const [options, message] of [
   [{ threshold: ["p(95)<1"] }, /^--threshold p\(95\)<1 is not METRIC=EXPRESSION/],
   [{ threshold: ["http_req_durtion=avg<1"] }, /^--threshold http_req_durtion: must be one of .*http_req_duration/],
   [{ threshold: ["http_reqs=avg<1"] }, /^--threshold http_reqs: http_reqs is a counter/],
   [{ threshold: ["http_reqs=count<1,abort"] }, /^--threshold http_reqs.abort: /],
   [{ threshold: ["http_reqs{name:other}=count<1"] }, /^--threshold .*other/],
+  [{ query: ["up=up"] }, /^--query needs --prometheus/],
+  [{ prometheus: URL }, /^--prometheus needs --query/],
+  [{ prometheus: URL, query: ['up{job="a"}'] }, /is not NAME=PROMQL/],
+  [{ prometheus: URL, query: ["a=1", "a=2"] }, /the name a twice/],
+  [{ prometheus: URL, query: ["a="] }, /^--query a: must not be empty/],
+  [{ prometheus: URL, query: [..."abcdefghijk"].map((name) => `${name}=1`) }, /^--query: must have at most 10/],
+  [
+    { prometheus: "http://me:hunter2@127.0.0.1:9", query: ["a=1"] },
+    /^--prometheus: must take its credential(?!.*hunter2)/,
+  ],
+  [{ prometheus: URL, query: ["a=1"], threshold: ["target_b=max<1"] }, /target_b needs a query of that name/],
+  [{ prometheus: URL, query: ["a=1"], threshold: ["target_a{pod:x}=max<1"] }, /has no tags/],
+  [{ prometheus: URL, query: ["a=1"], threshold: ["target_a=avg<1,abortOnFail,window=5s"] }, /at least 20s/],
 ])
   it(`refuses ${JSON.stringify(options)}`, async () => {
     const { ok, diagnostics } = await load(URL, options);

@@ -1,4 +1,4 @@
-// Runs a real Prometheus as a remote write receiver.
+// Runs a real Prometheus as a remote write receiver, or with a configuration that scrapes.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -45,9 +45,13 @@ export class Prometheus {
     this.url = `http://127.0.0.1:${port}`;
   }
 
-  static async start({ hasNativeHistograms = true, flags = [] as string[] } = {}): Promise<Prometheus> {
+  static async start({
+    hasNativeHistograms = true,
+    flags = [] as string[],
+    config = { global: {} } as object,
+  } = {}): Promise<Prometheus> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-prometheus-"));
-    writeFileSync(join(folder, "prometheus.yml"), "global: {}\n");
+    writeFileSync(join(folder, "prometheus.yml"), JSON.stringify(config));
     const features = hasNativeHistograms ? ["--enable-feature=native-histograms"] : [];
     const prometheus = new Prometheus(folder, await freePort(), [...features, ...flags]);
     await prometheus.restart();

@@ -15,7 +15,7 @@ const REPORT = {
       scenarios: [scenarioTotals({ scheduled: 10, started: 7, dropped })],
       refusals: [{ member: "a", target: 0 }],
     }),
-    points: [{ ...point(0, 7), vuMs: 1500, missedVuMs: 500 }],
+    points: [{ ...point(0, 7), vuMs: 1500, missedVuMs: 500, queried: { growth: -0.5, restarts: 0 } }],
   }),
 };
 const [WIRE] = readFrame(writeFrame({ reports: [reportToWire(REPORT)] })).reports;

@@ -85,7 +85,8 @@ export class AgentMetrics {
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
   readonly #comparisons = new Map<string, Reading>();
   readonly #phases = new Map<string, PhaseSeries>();
-  readonly #observations = new Map<string, Observation>();
+  /** Each run has its newest scrape and its newest answers to queries. */
+  readonly #observations = new Map<string, Observation[]>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
   readonly #foldings = new Map<string, readonly Folding[]>();
@@ -113,7 +114,11 @@ export class AgentMetrics {
 
   /** Stores this agent's latest scrape of a run's target. */
   observed(run: string, observation: Observation): void {
-    if (this.#activeRuns.has(run)) this.#observations.set(run, observation);
+    if (!this.#activeRuns.has(run)) return;
+    const all = this.#observations.getOrInsert(run, []);
+    const at = all.findIndex(({ isQueried }) => isQueried === observation.isQueried);
+    if (at < 0) all.push(observation);
+    else if (observation.atMs >= all[at]!.atMs) all[at] = observation;
   }
 
   /**
@@ -262,14 +267,15 @@ export class AgentMetrics {
   }
 
   #observedReadings({ run, plan, startAtMs }: Measured["assignment"], nowMs: number): Reading[] {
-    const last = this.#observations.get(run);
-    if (last === undefined || nowMs - last.atMs > (plan.observe?.intervalMs ?? 0) + OBSERVATION_GRACE_MS) return [];
-    const values = [
-      [RUN_METERS.observedCpu, last.cpuPercent === null ? null : last.cpuPercent / 100],
-      [RUN_METERS.observedMemory, last.memoryBytes],
-    ] as const;
-    return values.flatMap(([meter, value]) =>
-      value === null ? [] : { meter, labels: [run], value, startMs: startAtMs },
+    const sinceMs = nowMs - (plan.observe?.intervalMs ?? 0) - OBSERVATION_GRACE_MS;
+    const fresh = (this.#observations.get(run) ?? []).filter(({ atMs }) => atMs >= sinceMs);
+    const common = { labels: [run], startMs: startAtMs };
+    return fresh.flatMap(({ isQueried, values }) =>
+      Object.entries(values).map(([name, value]): Reading => {
+        if (isQueried) return { ...common, meter: RUN_METERS.observedQuery, labels: [run, name], value };
+        if (name === "cpu") return { ...common, meter: RUN_METERS.observedCpu, value: value / 100 };
+        return { ...common, meter: RUN_METERS.observedMemory, value };
+      }),
     );
   }
 

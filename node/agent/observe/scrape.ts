@@ -21,10 +21,11 @@ export function requestOf(
   { origin, pathname, search, username, password }: URL,
   network: Network | undefined,
   token: string | null = null,
+  accept = "text/plain",
 ): PreparedRequest {
   const credentials = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString("base64");
   const authorization = username + password === "" ? token && `Bearer ${token}` : `Basic ${credentials}`;
-  const headers = ["accept", "text/plain", ...(authorization === null ? [] : ["authorization", authorization])];
+  const headers = ["accept", accept, ...(authorization === null ? [] : ["authorization", authorization])];
   // Many endpoints redirect /metrics to /metrics/.
   const http = { redirects: { max: 3, origins: new Set([origin]) } };
   const path = pathname + search;
@@ -33,14 +34,24 @@ export function requestOf(
 
 /** Resolves to the target's metrics, or to the reason why there are none. */
 export function scrape(driver: HttpDriver, request: PreparedRequest, signal: AbortSignal): Promise<Page | string> {
-  const { promise, resolve, reject } = Promise.withResolvers<Page | string>();
+  return send(driver, request, signal, pageOf);
+}
+
+/** `read` gets the exchange while that is valid, because the driver may reuse it. */
+export function send<T>(
+  driver: HttpDriver,
+  request: PreparedRequest,
+  signal: AbortSignal,
+  read: (exchange: Exchange) => T,
+): Promise<T> {
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
   const abort = () => reject(signal.reason);
   signal.addEventListener("abort", abort);
   driver.send(request, { onSettled: (exchange) => resolve(read(exchange)), mayBegin: () => true, onDeferred() {} });
   return promise.finally(() => signal.removeEventListener("abort", abort));
 }
 
-function read(exchange: Exchange): Page | string {
+function pageOf(exchange: Exchange): Page | string {
   if (exchange.error !== null) return `${exchange.error}: ${exchange.reason()}`;
   if (exchange.status !== 200) return `the status is ${exchange.status}`;
   return { text: exchange.body.toString(), atMs: exchange.firstByteMs };

@@ -1,18 +1,23 @@
 // Assembles what an agent needs for runs that use files, scripts, secrets, setup or teardown, or that scrape the
 // target. Other runs never load this file.
 
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import type { MemberRecord, RunSpec } from "../../core/records.ts";
 import { setupDataOf } from "../../core/runs/renewal-record.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { networkOf } from "../../net/network.ts";
-import type { BlobRef, Plan } from "../../plan/types.ts";
+import { secretNames } from "../../plan/secret-names.ts";
+import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
+import { HttpDriver } from "../../protocols/http/driver.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
 import { observe } from "../observe/observer.ts";
+import { ask } from "../observe/queries.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
@@ -23,6 +28,7 @@ export interface SupportOptions extends Omit<RunWorkOptions, "preparations" | "s
   readonly config: CheckedConfig;
   readonly network: Network;
   ownCodeFor(run: RunSpec): BlobRef | null;
+  summaryOf(run: string): Promise<Summary>;
 }
 
 export class RunSupport {
@@ -96,24 +102,47 @@ export class RunSupport {
     return path === undefined ? null : ((await tool!.installed?.(path)) ?? {});
   }
 
-  /** Scrapes a run's target whenever this agent is the one chosen to do so, until `stopObserving` is called. */
+  /** Tries a plan's queries once, and returns an error for each that gives no single value. The plan's files must be here. */
+  async queryFaults(plan: Plan, prometheus: Prometheus): Promise<PlanDiagnostic[]> {
+    const { config, nowMs } = this.#options;
+    const secrets = await new SecretsDirectory(config.secretsDir, config.ownKeyFiles).read(secretNames(plan));
+    const files = Object.entries(plan.files ?? {}).map(
+      ([name, { sha256 }]) => [name, this.store.get(sha256)!] as const,
+    );
+    const network = networkOf(plan, { files: Object.fromEntries(files), secrets });
+    const driver = new HttpDriver(new TargetGuard(config.guard));
+    const asked = ask(prometheus, nowMs(), { driver, network, secrets }, new AbortController().signal);
+    // A value of NaN is accepted, because a ratio of two rates has it until the load begins.
+    return (await asked.finally(() => driver.close())).flatMap(([name, value]) =>
+      typeof value === "string" ? [{ path: `observe.queries.${name}`, line: 1, column: 1, message: value }] : [],
+    );
+  }
+
+  /** Observes a run's target whenever this agent is the one chosen to do so, until `stopObserving` is called. */
   observe(run: string, plan: Plan): void {
     if (plan.observe === undefined || this.#observed.has(run)) return;
     const { config, shell, log, nowMs } = this.#options;
     const ended = new AbortController();
     this.#observed.set(run, ended);
-    let lastError: string | null | undefined;
+    const inputs = this.preparations.inputsOf(run);
+    // Scrapes and queries take turns, and an error of either is logged once.
+    const lastErrors = new Map<boolean, string | null>();
     observe(plan.observe, {
       guard: new TargetGuard(config.guard),
-      network: networkOf(plan, this.preparations.inputsOf(run)),
+      network: networkOf(plan, inputs),
+      secrets: inputs.secrets,
       signal: ended.signal,
       isObserver: () => shell.machine.isObserver(run),
       nowMs,
+      startAtMs: () => shell.machine.runs.get(run)!.control.startAtMs!,
+      queriedSeconds: async () =>
+        (await this.#options.summaryOf(run).catch(() => null))?.observed?.queriedSeconds ?? null,
       observed: (observation) => {
-        const { error } = observation;
-        if (lastError === undefined) log.info({ run }, "this agent observes the target");
-        if (error !== null && error !== lastError) log.warn({ run }, `the target could not be observed: ${error}`);
-        lastError = error;
+        const { error, isQueried = false } = observation;
+        if (lastErrors.size === 0) log.info({ run }, "this agent observes the target");
+        if (error !== null && error !== lastErrors.get(isQueried))
+          log.warn({ run }, `the target could not be observed: ${error}`);
+        lastErrors.set(isQueried, error);
         this.#options.metrics.observed(run, observation);
         shell.input({ kind: "observed", run, ...observation });
       },

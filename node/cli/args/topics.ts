@@ -1,5 +1,6 @@
 // Lists the flags that few tests need. `loadswarm help TOPIC` describes them, so that a command's help stays short.
 
+import { QUERIES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { ARTILLERY_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { PUSH } from "./push-options.ts";
@@ -22,6 +23,7 @@ export const TOPICS: Readonly<Record<string, { readonly summary: string; readonl
     summary: "traces, tags and the target's instances",
     flags: ["trace", "trace-link", "trace-sampled-only", "backend-header", "tag", "observe-token-file"],
   },
+  queries: { summary: "the target's own numbers, from your Prometheus", flags: namesOf(QUERIES) },
   outputs: {
     summary: "more files, and what the summary shows",
     flags: ["csv", "out", "summary-export", "summary-mode", "all-steps", "no-samples", "progress-interval"],

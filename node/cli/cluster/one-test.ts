@@ -14,6 +14,7 @@ import { TargetGuard } from "../../net/guard.ts";
 import { unbracketed } from "../../net/hosts.ts";
 import { dialledHostsOf } from "../../net/network.ts";
 import { secretNames } from "../../plan/secret-names.ts";
+import { observedUrlsOf } from "../../plan/syntax/observe.ts";
 import type { Plan } from "../../plan/types.ts";
 import { startsNearPeak } from "../capacity/growth.ts";
 import type { IoWithSwarm, OwnSwarm } from "../follow/own-swarm.ts";
@@ -184,7 +185,7 @@ function checkTest(
   const guard = new TargetGuard({ allow });
   // Only the cluster's DNS can tell whether a name lies in an allowed block, so the agents check those.
   const hasBlocks = allow.some((entry) => isIP(unbracketed(entry.split("/")[0]!)) !== 0);
-  const targets = [...plan.targets, ...origins, ...(plan.observe === undefined ? [] : [plan.observe.url])];
+  const targets = [...plan.targets, ...origins, ...observedUrlsOf(plan)];
   const isRefused = (host: string): boolean =>
     isIP(host) === 0 ? !hasBlocks && !guard.listsName(host) : guard.refusalOfHost(host) !== null;
   const refused = [...new Set(dialledHostsOf({ ...plan, targets }))].filter(isRefused);

@@ -19,10 +19,13 @@ import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
+import { sourcesOf } from "../../summary/comparing/moved.ts";
 import { exitCode } from "../../summary/judging/findings.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
+import { isQueried } from "../../summary/metrics.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
 import { hasEnded } from "../../summary/state.ts";
+import { lagWarnings } from "../breakpoint/lag.ts";
 import { breakpointPage, breakpointText, earlierLine, stepLine } from "../breakpoint/report.ts";
 import { type Range, nextLoad, rangeOf, withinCeilings } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
@@ -132,14 +135,10 @@ async function search(
   steps: Step[],
   text: NodeJS.WritableStream,
 ): Promise<number> {
-  const { plan, document } = loaded;
+  const { plan } = loaded;
   const { "step-duration": durationMs } = values;
   const recoveryMs = values.recovery ?? durationMs / 2;
-  const isFraction = (metric: string): boolean =>
-    (customMetricsOf(plan)[metric] ?? METRICS[metric as MetricName]) === "rate";
-  const stepPlan = new StepPlan(plan, document, isFraction, values["warm-up"] ?? plan.warmUpMs);
-  for (const threshold of stepPlan.leftOut)
-    warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
+  const stepPlan = stepPlanOf(loaded, values, io);
   const observe = values.observe.length > 0 ? await observerOf({ ...values, loaded }, io) : null;
   // On a swarm the next step waits as a scheduled run, so that `status` and `stop` show the search. A test with a setup
   // waits here instead, because its setup would run at once, while the target still recovers.
@@ -169,7 +168,10 @@ async function search(
         if (summary.state !== "stopped" || summary.differences) text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
       }
-      const step = { ...stepOf(summary, rate, durationMs, range.isUsers), ...observing?.end(summary) };
+      const step = {
+        ...stepOf(summary, rate, durationMs, range.isUsers),
+        ...sourcesOf({ ...summary, ...observing?.end(summary) }),
+      };
       for (const { metric, noData } of steps.length + repeats === 0 ? summary.thresholds : [])
         if (noData) warn(`the threshold on ${metric} had no data in the first step`, io);
       const level = `${rate}${range.isUsers ? " users" : "/s"}`;
@@ -191,6 +193,17 @@ async function search(
   }
 }
 
+function stepPlanOf({ plan, document }: LoadedPlan, values: Invocation<"breakpoint">["values"], io: Io): StepPlan {
+  const isFraction = (metric: string): boolean =>
+    (customMetricsOf(plan)[metric] ?? METRICS[metric as MetricName]) === "rate";
+  const warmUpMs = values["warm-up"] ?? plan.warmUpMs ?? 0;
+  const stepPlan = new StepPlan(plan, document, isFraction, warmUpMs);
+  for (const threshold of stepPlan.leftOut)
+    warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
+  for (const warning of lagWarnings(plan, warmUpMs, values["step-duration"])) warn(warning, io);
+  return stepPlan;
+}
+
 /** Returns the exit code of the earlier scenarios. `summary` is null if the swarm was stopped before they began. */
 function reportEarlier(summary: Summary | null, text: NodeJS.WritableStream): number {
   if (summary === null) return EXIT.stoppedByPerson;
@@ -203,7 +216,11 @@ function reportEarlier(summary: Summary | null, text: NodeJS.WritableStream): nu
 function isJudged(summary: Summary): boolean {
   const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
   const hasFault = summary.refusals?.length || summary.differences || summary.failedIterations?.dataExhausted;
-  return (JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) && !hasFault;
+  // If Prometheus gave no value, the failed threshold says nothing about the target.
+  const failed = summary.thresholds.filter(({ ok, level }) => !ok && level !== "warn");
+  const isBlind =
+    failed.length > 0 && failed.every(({ metric, value }) => value === null && isQueried(summary, metric));
+  return (JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind;
 }
 
 function warnOfEarlier(plan: Plan, io: Io): void {

@@ -11,6 +11,7 @@ import { printable } from "../../common/printable.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { TargetGuard, allowEntryError } from "../../net/guard.ts";
 import { proxyAddressFor } from "../../net/proxy-choice.ts";
+import { observedUrlsOf } from "../../plan/syntax/observe.ts";
 import type { Plan } from "../../plan/types.ts";
 import { warn } from "../warnings.ts";
 
@@ -43,8 +44,9 @@ export async function allowedTargets(plan: Hosts, given: readonly string[], io: 
 }
 
 /** Returns the hosts that agents connect to. If the plan has a `hosts` mapping, agents check the targets later. */
-function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
-  const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
+function hostsOf(plan: Hosts): string[] {
+  const { targets, proxy, proxies, hosts } = plan;
+  const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), ...observedUrlsOf(plan)];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
   const ofProxies = targets.flatMap((target) => proxyAddressFor({ proxies }, new URL(target))?.host ?? []);
   return [...new Set([...names, ...ofProxies])];

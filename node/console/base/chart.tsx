@@ -78,7 +78,7 @@ function optionsOf(props: () => ChartProps, width: number): uPlot.Options {
           return [from, Math.max(max, from + 1)];
         },
       },
-      y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.08 : 1] },
+      y: { range: (_plot, min, max) => [Math.min(0, min * 1.08), max > 0 ? max * 1.08 : min < 0 ? 0 : 1] },
     },
     axes: [
       { ...axis, size: 28, space: 64, incrs: TIME_STEPS_S, values: (_plot, ticks) => ticks.map(place) },

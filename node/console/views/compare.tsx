@@ -2,11 +2,13 @@
 
 import type { VNode } from "preact";
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import { agentCountText } from "../../summary/agents.ts";
 import { caveatsOf } from "../../summary/comparing/baseline.ts";
 import { compare } from "../../summary/comparing/comparison.ts";
 import { duration } from "../../summary/format.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
+import { queriedAt, queryNamesIn } from "../../summary/queried.ts";
 import { completePoints } from "../../summary/rendering/timeline.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { clock, counted, dateText, number, sentence } from "../../summary/words.ts";
@@ -75,7 +77,7 @@ function Overlays({ before, after }: Record<"before" | "after", readonly SeriesP
       { name: "before", colour: "faint", isDashed: true, values: along(before, value) },
       { name: "after", colour: "blue", values: along(after, value) },
     ] as const;
-    return <Chart title={title} atS={atS} lines={lines} format={format} />;
+    return <Chart key={title} title={title} atS={atS} lines={lines} format={format} />;
   };
   return (
     <div class="charts">
@@ -83,6 +85,9 @@ function Overlays({ before, after }: Record<"before" | "after", readonly SeriesP
       {chart("Response time, median", duration, ({ p50 }) => p50 || null)}
       {chart("Requests per second", number, ({ requests }) => requests ?? null)}
       {chart("Failures per second", number, ({ failed }) => failed)}
+      {queryNamesIn([...before, ...after]).map((name) =>
+        chart(TARGET_PREFIX + name, number, (point) => queriedAt(point, name) ?? null),
+      )}
     </div>
   );
 }

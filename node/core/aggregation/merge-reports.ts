@@ -18,6 +18,7 @@ import { bucketOf } from "../../metrics/sketch.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { peakRateOf } from "../../plan/schedule/scaling.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
+import { queriedMetricsOf } from "../../plan/syntax/observe.ts";
 import { type DeclaredMetrics, LLM_METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
@@ -171,7 +172,8 @@ function declaredBy(plan: Plan): DeclaredMetrics {
     ...requestsOf(plan).flatMap(({ step }) => Object.entries(step.records ?? {})),
     ...Object.entries(customMetricsOf(plan)),
     ...(plan.countsAsK6 ? SCRIPT_METRICS : []),
-    ...(plan.observe === undefined ? [] : OBSERVED_METRICS),
+    ...(plan.observe?.url === undefined ? [] : OBSERVED_METRICS),
+    ...queriedMetricsOf(plan).map((metric) => [metric, "gauge"] as const),
   ]);
 }
 

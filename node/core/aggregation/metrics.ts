@@ -8,6 +8,7 @@ import {
   GROUP_DURATION,
   OTHER,
   PACKAGE_SOCKETS,
+  QUERIED_AT,
   type Rate,
   SCRAPES,
   SHARED_PACKAGES,
@@ -16,6 +17,7 @@ import {
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { subMetricsOf } from "../../plan/sub-metrics.ts";
+import { queriedMetricsOf } from "../../plan/syntax/observe.ts";
 import { CALL_METRICS, GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
@@ -155,10 +157,11 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
       if (recorded === null && customMetricsOf(plan)[selector.metric] === "counter")
         return [[selectorOf(selector), { type: "counter", count: 0, rate: 0, noData: true }]];
       const reading = recorded ?? (type && EMPTY[type]);
-      if (reading === undefined && type === "gauge") return [[selectorOf(selector), UNSET_GAUGE]];
+      const queried = queriedMetricsOf(plan).includes(selector.metric) && ({ isQueried: true } as const);
+      if (reading === undefined && type === "gauge") return [[selectorOf(selector), { ...UNSET_GAUGE, ...queried }]];
       return reading === undefined
         ? []
-        : [[selectorOf(selector), metricOf(readings.quantileFor(source), reading, seconds, stats)]];
+        : [[selectorOf(selector), { ...metricOf(readings.quantileFor(source), reading, seconds, stats), ...queried }]];
     }),
   );
 }
@@ -230,7 +233,9 @@ export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summar
   const failed = all.filter((series) => tagOf(series, "error") !== "");
   const total = (list: typeof all): number => sum(list.map(({ value }) => (value as Counter).sum));
   const error = failed.length === 0 ? {} : { error: tagOf(failed[0]!, "error") };
-  return { observed: { scrapes: total(all), failed: total(failed), ...error } };
+  const times = readings.read(QUERIED_AT);
+  const queried = times?.type === "gauge" && { queriedSeconds: round(times.max) };
+  return { observed: { scrapes: total(all), failed: total(failed), ...error, ...queried } };
 }
 
 /** Returns the planned names in plan order, followed by the other recorded names in alphabetical order. */

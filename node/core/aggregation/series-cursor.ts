@@ -71,6 +71,8 @@ function withInterval(before: number, one: Interval): number {
   let hash = mix(mix(mix(before, one.index), one.started), one.agents);
   hash = mix(mix(mix(hash, one.requests), one.failed), 1024 * one.duration.sum);
   hash = mix(mix(mix(mix(hash, one.vus), one.vuMs), one.strained), one.bottleneck);
+  // A query may give a small fraction, so the number of values counts too.
+  for (const value of Object.values(one.queried ?? {})) hash = mix(mix(hash, 1), 1024 * value);
   return mix(mix(hash, 1024 * (one.targetCpu ?? 0)), one.targetMemory);
 }
 

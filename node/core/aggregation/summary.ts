@@ -657,6 +657,7 @@ function seriesOf(
     ...nonZero({ lostVUs: mean(vuLedger?.lostMs[point.index], point.index) }),
     ...(point.targetCpu !== undefined && { targetCpu: round(point.targetCpu) }),
     ...(point.targetMemory !== undefined && { targetMemory: point.targetMemory }),
+    ...(point.queried !== undefined && { queried: point.queried }),
   }));
   return { series, ...nonZero({ seriesOmitted: known }), ...(next !== null && { seriesCursor: next }) };
 }

@@ -4,7 +4,7 @@ import { NO_RESPONSE } from "../../metrics/results.ts";
 import { INTERNAL_PREFIX, SCRAPES, type Counter, type Rate } from "../../metrics/series/series.ts";
 import { sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
-import { OBSERVED_METRICS } from "../../plan/syntax/thresholds.ts";
+import { isOnTarget } from "../../plan/syntax/thresholds.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { Summary, ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -56,9 +56,10 @@ export function crossedInWindow(threshold: Threshold, value: number): ThresholdR
 }
 
 /** Returns the name of the series that a threshold reads. */
-export function sourceOf({ metric, tags, aggregator }: Threshold, readings: Readings): string {
-  // A gauge scraped from the target is also recorded as a trend. Every aggregator except `value` reads that trend.
-  const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
+export function sourceOf(threshold: Threshold, readings: Readings): string {
+  const { metric, tags, aggregator } = threshold;
+  // A gauge of the target is also recorded as a trend. Every aggregator except `value` reads that trend.
+  const isHistory = isOnTarget(threshold) && aggregator !== "value";
   return isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
 }
 
@@ -71,15 +72,12 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   const { merged, reportedFraction } = input;
   // A threshold without data passes during the run, because its scenario may not have started yet.
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
-  // If scraping the target failed, its thresholds fail, because no data does not mean that the limits were kept.
-  if (
-    value === null &&
-    OBSERVED_METRICS.has(threshold.metric) &&
-    merged.readings.tableOf(SCRAPES).all.some(({ tags }) => tags.length > 0)
-  )
-    return false;
-  const isZero =
-    input.countsAsK6 === true && threshold.aggregator !== "rate" && !OBSERVED_METRICS.has(threshold.metric);
+  // If observing the target failed, its thresholds fail, because no data does not mean that the limits were kept.
+  if (value === null && isOnTarget(threshold)) {
+    const hasFailed = merged.readings.tableOf(SCRAPES).all.some(({ tags }) => tags.length > 0);
+    if (hasFailed || (threshold.isQueried && input.isInterrupted !== true)) return false;
+  }
+  const isZero = input.countsAsK6 === true && threshold.aggregator !== "rate" && !isOnTarget(threshold);
   if (value === null) {
     const isExcused = input.isInterrupted === true && countOf(merged.readings.requests.all, "failed") === 0;
     return (isExcused || !isUnanswered(threshold, merged.readings)) && (!isZero || compare(0, threshold));

@@ -6,13 +6,11 @@
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Series, Trend } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, type SketchData, sketchCount } from "../../metrics/sketch.ts";
+import { MIN_WINDOW_SAMPLES } from "../../plan/syntax/thresholds.ts";
 import type { Threshold } from "../../plan/types.ts";
 import type { Reading, Readings } from "./readings.ts";
 import { reservedTags, tagOf } from "./series-table.ts";
 import { compare, sourceOf, valueOf } from "./thresholds.ts";
-
-/** With fewer samples, a single slow or failed request could abort a run. A counter has no such noise. */
-const MIN_SAMPLES = 20;
 
 /** These series exist only in the responses to a poll. Both have the tag `threshold`, which is its index in the plan. */
 const IN_WINDOW = "loadswarm.window";
@@ -75,8 +73,8 @@ export function crossingOf(
   const needsAll = (isCounter || threshold.aggregator === "count") && !threshold.comparison.startsWith("<");
   const isTooLow = (value: number): boolean => needsAll && value <= threshold.bound;
   const reading =
-    !needsAll && steady !== null && (isCounter || samplesIn(steady) >= MIN_SAMPLES) ? steady : sumOf(parts);
-  if (!isCounter && samplesIn(reading) < MIN_SAMPLES) return null;
+    !needsAll && steady !== null && (isCounter || samplesIn(steady) >= MIN_WINDOW_SAMPLES) ? steady : sumOf(parts);
+  if (!isCounter && samplesIn(reading) < MIN_WINDOW_SAMPLES) return null;
   const quantile = readings.quantileFor(sourceOf(threshold, readings));
   const value = valueOf(
     reading ?? { type: "counter", sum: 0 },

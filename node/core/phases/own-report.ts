@@ -15,18 +15,12 @@ import {
 import { BOTTLENECK_UTILIZATION, STRAINED_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import { mergeSeries, positionOf, union } from "../../metrics/series/merge.ts";
 import { keyOfWhere, PER_SECOND, seriesOfSlots, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
-import {
-  INTERNAL_PREFIX,
-  REFUSED_HOSTS,
-  SCRAPES,
-  type Series,
-  TARGET_CPU,
-  TARGET_MEMORY,
-} from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, QUERIED_AT, REFUSED_HOSTS, SCRAPES, type Series } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { LEDGER_SERIES } from "../../plan/syntax/ledger.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import type { Observation } from "../events.ts";
 import { MAX_REASON_LENGTH, NEVER } from "../limits.ts";
 import type { MemberId, Phase, RunRecord } from "../records.ts";
@@ -130,26 +124,33 @@ export class OwnReport {
     this.#unready = reason?.slice(0, MAX_REASON_LENGTH) ?? null;
   }
 
-  observe(run: RunRecord, { atMs, cpuPercent, memoryBytes, error }: Observation): void {
+  observe(run: RunRecord, { atMs, isQueried, values, error }: Observation): void {
     if (error !== null) this.#scrapeError ??= error.slice(0, MAX_REASON_LENGTH) || "the scrape failed";
     const tags = error === null ? [] : [{ name: "error", value: this.#scrapeError!, isReserved: true }];
     this.addSeries([{ metric: SCRAPES, tags, value: { type: "counter", sum: 1 } }]);
     const index = intervalAt(run, atMs);
-    const readings = [
-      [TARGET_CPU, "targetCpu", cpuPercent],
-      [TARGET_MEMORY, "targetMemory", memoryBytes],
-    ] as const;
-    for (const [metric, field, value] of readings) {
-      if (value === null || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
+    const gaugeOf = (metric: string, value: number): Series => ({
+      metric,
+      tags: [],
+      value: { type: "gauge", value, atMs, min: value, max: value },
+    });
+    if (isQueried) this.addSeries([gaugeOf(QUERIED_AT, (atMs - (run.control.startAtMs ?? atMs)) / 1000)]);
+    for (const [name, value] of Object.entries(values)) {
+      if (!(Math.abs(value) <= Number.MAX_SAFE_INTEGER) || (value < 0 && !isQueried)) continue;
+      const metric = TARGET_PREFIX + name;
       const sketch = trendSketch([[trendBucketOf(value), 1]], value, value, value);
+      // The trend gives thresholds the aggregations over all values, which a gauge lacks.
       const series: Series[] = [
         { metric: INTERNAL_PREFIX + metric, tags: [], value: { type: "trend", sketch } },
-        { metric, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },
+        gaugeOf(metric, value),
       ];
       const { warmUpMs } = run.spec.plan;
       if (warmUpMs === undefined || atMs >= (run.control.startAtMs ?? atMs) + warmUpMs) this.addSeries(series);
       const added = this.#added.get(index) ?? {};
-      this.#add(index, { ...added, ...highestObserved(added, { [field]: value }) });
+      const observed = isQueried
+        ? { queried: { [name]: value } }
+        : { [name === "cpu" ? "targetCpu" : "targetMemory"]: value };
+      this.#add(index, { ...added, ...highestObserved(added, observed) });
     }
   }
 

@@ -33,6 +33,13 @@ const FLAG_OF_KEY = new Map([
   ["subscribe", "the URL's path"],
 ]);
 
+/** These flags may add many entries to a key, so their errors name the entry too. */
+const ADDING_FLAGS = new Map([
+  ["thresholds", "--threshold"],
+  ["observe.queries", "--query"],
+  ["observe.prometheus", "--prometheus"],
+]);
+
 /** @throws LoadswarmError USAGE if the value of --target cannot be the target of a plan */
 export function checkTarget(target: string | null): void {
   const read = target === null ? null : readTarget(target);
@@ -50,11 +57,11 @@ export function blamingFlags<T>(load: () => T): T {
   } catch (error) {
     if (!(error instanceof PlanError)) throw error;
     const { path, message } = error.faults[0]!;
-    const [, key, place = ""] = /^(thresholds)\.?(.*)/s.exec(path) ?? [];
-    if (key !== undefined) {
-      // There may be many such flags, so the message names the metric and the option too.
-      const named = `--threshold ${place.replace(/\[\d+\](?:\.threshold$)?/, "")}`.trim();
-      throw new FlagError("--threshold", `${named}: ${message}`, "", { cause: error });
+    const [, key, place = ""] = /^(thresholds|observe\.\w+)\.?(.*)/s.exec(path) ?? [];
+    const adding = ADDING_FLAGS.get(key ?? "");
+    if (adding !== undefined) {
+      const named = `${adding} ${place.replace(/\[\d+\](?:\.threshold$)?/, "")}`.trim();
+      throw new FlagError(adding, `${named}: ${message}`, "", { cause: error });
     }
     const flag = path
       .split(/[.[]/)

@@ -130,6 +130,11 @@ export const THRESHOLD = flag(
   "add a threshold, such as 'http_req_duration=p(95)<500'; may be repeated",
 );
 
+export const QUERIES = [
+  flag("prometheus", "string", "URL", "the Prometheus that an agent asks for the values of --query"),
+  flag("query", "repeated", "NAME=PROMQL", "record this single value as the gauge target_NAME; may be repeated"),
+] as const;
+
 export const ABORT_WINDOW = flag(
   "abort-window",
   "duration",
@@ -160,6 +165,7 @@ export const INPUTS = [
   flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
   LATE_LIMIT,
   THRESHOLD,
+  ...QUERIES,
   ABORT_WINDOW,
   MAX_FILES_SIZE,
   ...PROGRAM_INPUTS,

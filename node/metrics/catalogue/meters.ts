@@ -132,6 +132,11 @@ export const RUN_METERS = {
     RUN,
     "Resident memory of the target; reported by the agent that scrapes it for a plan with observe",
   ),
+  observedQuery: gauge(
+    "observed_value",
+    [...RUN, "query"],
+    "Latest value of a query to Prometheus; reported by the agent that asks for it",
+  ),
   delivery: gauge(
     "delivery_messages",
     [...RUN, "request", "result"],

@@ -155,9 +155,8 @@ export const TRACES = "loadswarm.traces";
 /** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
 export const SCRAPES = "loadswarm.scrapes";
 
-/** Gauges for the target's scraped CPU and memory. Each is also recorded as a trend named `INTERNAL_PREFIX` + name. */
-export const TARGET_CPU = "target_cpu";
-export const TARGET_MEMORY = "target_memory";
+/** This gauge has the times for which Prometheus was asked, in seconds since the start of the run. */
+export const QUERIED_AT = "loadswarm.queried_at";
 
 /** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
 export const REFUSED_HOSTS = "loadswarm.refused_hosts";

@@ -13,6 +13,7 @@ import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import { readHeaderName } from "../schema/step.ts";
 import { ZONES } from "../schema/zones.ts";
+import { MAX_QUERIES, QUERY_NAME, readPrometheus } from "../syntax/observe.ts";
 import { bad } from "../syntax/read-result.ts";
 import {
   type Schema,
@@ -81,14 +82,31 @@ const THRESHOLD = orMap(
 );
 
 const OBSERVE = struct(
-  "The target's own Prometheus endpoint, which gives the metrics `target_cpu` and `target_memory`.",
+  "Where an agent reads the target's own numbers, which become gauges of the run.",
   {
-    url: leaf(
-      readText(2_000),
-      { type: "string" },
-      "A path on the first HTTP target, or a whole URL. The base path of the target does not apply.",
+    url: optional(
+      leaf(
+        readText(2_000),
+        { type: "string" },
+        "The target's own Prometheus endpoint, which gives `target_cpu` and `target_memory`: a path on the first HTTP " +
+          "target, without its base path, or a whole URL.",
+      ),
     ),
-    interval: optional(positiveDuration("The time between two scrapes. Default: `1s`.")),
+    prometheus: optional(leaf(readPrometheus, { type: "string" }, "The URL of the server that answers `queries`.")),
+    queries: optional(
+      dictionary(
+        "Maps NAME to the query for the gauge `target_NAME`.",
+        readMatch(QUERY_NAME, "a letter and up to 63 letters, digits or '_'"),
+        leaf(readText(2_000), { type: "string" }, "PromQL that gives a single value."),
+        { min: 1, max: MAX_QUERIES },
+      ),
+    ),
+    interval: optional(positiveDuration("The time between two scrapes or queries. Default: `1s`.")),
+  },
+  (input) => {
+    const has = (key: string): boolean => Object.hasOwn(input, key);
+    if (has("prometheus") !== has("queries")) return ["must have both prometheus and queries, or neither"];
+    return has("url") || has("queries") ? [] : ["must have url, or prometheus and queries"];
   },
 );
 
@@ -241,6 +259,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   warmUp: KEYS.warmUp,
   renewEvery: KEYS.renewEvery,
   trace,
+  observe: KEYS.observe,
   thresholds,
   script: SCRIPT,
   files: FILES,

@@ -17,7 +17,7 @@ import { isForever } from "../syntax/forever.ts";
 import { type Values, isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
 import { PHASES, writtenSteps } from "../syntax/step-tree.ts";
-import type { Selector } from "../syntax/thresholds.ts";
+import type { DeclaredMetrics, Selector } from "../syntax/thresholds.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { PlanTool } from "../tools.ts";
@@ -28,7 +28,7 @@ import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
 import { readTags } from "./request.ts";
 import { readSequence } from "./sequence.ts";
-import { declaredMetrics, readSettings } from "./settings.ts";
+import { declaredMetrics, queriedMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
 import { readThresholds } from "./thresholds.ts";
 
@@ -94,7 +94,8 @@ export function normalise(
     phases,
     data,
     names: context.names,
-    declared: new Map([...declaredMetrics(document), ...capturedMetrics(document, problems)]),
+    ...metricsOf(document, problems),
+    queryIntervalMs: settings.observe?.intervalMs ?? 0,
     zones,
     hasSteps,
   };
@@ -122,6 +123,12 @@ export function normalise(
   };
   checkWhole(plan, hasSteps && isComplete, isValid([]), problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+function metricsOf(document: Values, problems: Problem[]): Record<"declared" | "queried", DeclaredMetrics> {
+  const others = new Map([...declaredMetrics(document), ...capturedMetrics(document, problems)]);
+  const queried = queriedMetrics(document, others, problems);
+  return { declared: new Map([...others, ...queried]), queried };
 }
 
 function checkWhole(plan: Plan, hasAllSteps: boolean, isValid: boolean, problems: Problem[]): void {

@@ -4,6 +4,8 @@ import { DEFAULTS } from "../defaults.ts";
 import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { type Values, isMap, mapOrEmpty } from "../syntax/is-map.ts";
+import { readPrometheus, TARGET_PREFIX } from "../syntax/observe.ts";
+import { valid } from "../syntax/read-result.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import {
   type DeclaredMetrics,
@@ -17,7 +19,7 @@ import {
 } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
-import type { Plan, ScriptSettings } from "../types.ts";
+import type { Plan, Prometheus, ScriptSettings } from "../types.ts";
 
 type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "proxies" | "hosts" | "observe">;
 
@@ -41,20 +43,38 @@ export function readSettings(
 
 /** Returns the metrics that this document's thresholds may name in addition to the built-in metrics. */
 export function declaredMetrics(document: Values): DeclaredMetrics {
-  const { script, observe } = document;
+  const { script } = document;
+  const scraped = mapOrEmpty(document["observe"])["url"] === undefined ? [] : OBSERVED_METRICS;
   if (!isMap(script)) {
     const hasGroups = writtenSteps(document).some(([, step]) => step["group"] !== undefined);
     return new Map([
       [ITERATION_FAILED, "rate"],
       [READ_DELAY_METRIC, "trend"],
       ...writtenSteps(document).flatMap(([, step]) => Object.entries(definitionOf(step)?.records?.(step) ?? {})),
-      ...(observe === undefined ? [] : OBSERVED_METRICS),
+      ...scraped,
       ...(hasGroups ? [["group_duration", "trend"] as const] : []),
     ]);
   }
   const own = mapOrEmpty(script["metrics"]) as ScriptSettings["metrics"];
   const ofCalls = mapOrEmpty(script["options"])["usesPackages"] === true ? CALL_METRICS : [];
-  return new Map([[READ_DELAY_METRIC, "trend"], ...LLM_METRICS, ...ofCalls, ...Object.entries(own), ...SCRIPT_METRICS]);
+  return new Map([
+    [READ_DELAY_METRIC, "trend"],
+    ...LLM_METRICS,
+    ...ofCalls,
+    ...Object.entries(own),
+    ...SCRIPT_METRICS,
+    ...scraped,
+  ]);
+}
+
+/** Returns the gauges of the document's queries. `others` are its other metrics, whose names they must not have. */
+export function queriedMetrics(document: Values, others: DeclaredMetrics, problems: Problem[]): DeclaredMetrics {
+  const names = Object.keys(mapOrEmpty(mapOrEmpty(document["observe"])["queries"]));
+  for (const name of names.filter((one) => others.has(TARGET_PREFIX + one))) {
+    const message = `needs another name, because the test already has the metric ${TARGET_PREFIX}${name}`;
+    problems.push({ path: ["observe", "queries", name], message, atKey: true });
+  }
+  return new Map(names.map((name) => [TARGET_PREFIX + name, "gauge"]));
 }
 
 function readScript(written: Values, { files }: Settings, problems: Problem[]): ScriptSettings {
@@ -84,10 +104,16 @@ function readScript(written: Values, { files }: Settings, problems: Problem[]): 
 }
 
 function readObserve(written: Values, targets: readonly string[], problems: Problem[]): Pick<Plan, "observe"> {
-  const text = written["url"] as string;
+  const { url: text, prometheus, queries, interval } = written as Partial<Record<string, string>>;
+  const others = {
+    ...(prometheus !== undefined && {
+      prometheus: { ...valid(readPrometheus(prometheus)), queries: mapOrEmpty(queries) as Prometheus["queries"] },
+    }),
+    intervalMs: ms(interval, DEFAULTS.observeIntervalMs),
+  };
+  if (text === undefined) return { observe: others };
   const url = text.startsWith("/") ? URL.parse(text, targets.find(isHttpTarget)) : URL.parse(text);
-  if (url !== null && /^https?:$/.test(url.protocol))
-    return { observe: { url: url.href, intervalMs: ms(written["interval"], DEFAULTS.observeIntervalMs) } };
+  if (url !== null && /^https?:$/.test(url.protocol)) return { observe: { url: url.href, ...others } };
   const message = "must be an http or https URL, or a path such as /metrics if the plan has an HTTP target";
   problems.push({ path: ["observe", "url"], message });
   return {};

@@ -7,8 +7,9 @@ import { type Values, isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import {
   type DeclaredMetrics,
+  isOnTarget,
   mayHaveWindow,
-  OBSERVED_METRICS,
+  MIN_WINDOW_SAMPLES,
   READ_DELAY_METRIC,
   type Selector,
   readExpression,
@@ -21,9 +22,17 @@ import { type KnownSteps, Selectable } from "./selectable.ts";
 /** Windows are checked every two seconds, so a shorter one would leave results unjudged. */
 const MIN_WINDOW_MS = 2000;
 
+interface Known extends KnownSteps {
+  readonly declared: DeclaredMetrics;
+  /** These of the declared metrics are the gauges of queries. */
+  readonly queried: DeclaredMetrics;
+  readonly queryIntervalMs: number;
+  readonly hasSteps: boolean;
+}
+
 export function readThresholds(
   written: unknown,
-  known: KnownSteps & { readonly declared: DeclaredMetrics; readonly hasSteps: boolean },
+  known: Known,
   problems: Problem[],
   isValid: (path: Path) => boolean,
 ): { thresholds: Threshold[]; selectors: Map<string, Selector> } {
@@ -36,14 +45,15 @@ export function readThresholds(
   for (const [text, list] of Object.entries(written).slice(0, LIMITS.thresholds)) {
     const path = ["thresholds", text];
     const selector = readSelector(text, { declared, isKnown: (tag, value) => selectable.isKnown(tag, value) });
-    const tags = selector.ok ? selectedTags(selector.value, selectable, known.hasSteps) : selector;
+    const queried = selector.ok && known.queried.has(selector.value.metric) && ({ isQueried: true } as const);
+    const tags = selector.ok ? selectedTags({ ...selector.value, ...queried }, selectable, known.hasSteps) : selector;
     if (!tags.ok) problems.push({ path, message: tags.message, atKey: true });
     if (!selector.ok || !Array.isArray(list)) continue;
     selectors.set(text, selector.value);
-    const resolved = tags.ok ? { ...selector.value, tags: tags.value } : selector.value;
+    const resolved = { ...selector.value, ...queried, ...(tags.ok && { tags: tags.value }) };
     const selectsAgents = known.hasSteps && selectable.selectsAgents(resolved.tags);
     for (const [i, item] of list.entries()) {
-      const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], declared, problems) : null;
+      const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], known, problems) : null;
       if (threshold !== null) thresholds.push(selectsAgents ? { ...threshold, selectsAgents } : threshold);
     }
   }
@@ -52,9 +62,8 @@ export function readThresholds(
 
 /** A test without steps, such as a script, sets its tags at run time, so any selector is accepted. */
 function selectedTags(selector: Selector, selectable: Selectable, hasSteps: boolean): Read<Tags> {
-  if (!hasSteps) return good(selector.tags);
-  if (!OBSERVED_METRICS.has(selector.metric) && selector.metric !== READ_DELAY_METRIC)
-    return selectable.resolve(selector);
+  if (!hasSteps && !selector.isQueried) return good(selector.tags);
+  if (!isOnTarget(selector) && selector.metric !== READ_DELAY_METRIC) return selectable.resolve(selector);
   return Object.keys(selector.tags).length === 0 ? good({}) : bad(`${selector.metric} has no tags to select by`);
 }
 
@@ -62,18 +71,20 @@ function thresholdOf(
   item: unknown,
   selector: Selector,
   path: Path,
-  declared: DeclaredMetrics,
+  { declared, queryIntervalMs }: Known,
   problems: Problem[],
 ): Threshold | null {
   const options: Values = isMap(item) ? item : { threshold: item };
   const text = options["threshold"] as string;
-  const expression = readExpression(text, selector.metric, declared);
+  const expression = readExpression(text, selector.metric, declared, isOnTarget(selector));
   if (!expression.ok) {
     problems.push({ path: isMap(item) ? [...path, "threshold"] : path, message: expression.message });
     return null;
   }
   const windowMs = options["window"] === undefined ? undefined : ms(options["window"], 0);
-  const fault = windowMs === undefined ? null : whyNoWindow(windowMs, text, options["abortOnFail"] === true);
+  // A shorter window would never have enough values of a query to abort a run.
+  const minMs = Math.max(MIN_WINDOW_MS, selector.isQueried ? MIN_WINDOW_SAMPLES * queryIntervalMs : 0);
+  const fault = windowMs === undefined ? null : whyNoWindow(windowMs, minMs, text, options["abortOnFail"] === true);
   if (fault !== null) problems.push({ path: [...path, "window"], message: fault });
   return {
     ...selector,
@@ -86,10 +97,8 @@ function thresholdOf(
   };
 }
 
-function whyNoWindow(windowMs: number, expression: string, abortOnFail: boolean): string | null {
+function whyNoWindow(windowMs: number, minMs: number, expression: string, abortOnFail: boolean): string | null {
   if (!abortOnFail) return "needs abortOnFail: true, because the end of the run judges all of its results";
   if (!mayHaveWindow(expression)) return "cannot be used with min, max or value; use a percentile or avg";
-  return windowMs < MIN_WINDOW_MS
-    ? `must be at least ${formatDuration(MIN_WINDOW_MS)}, but is ${formatDuration(windowMs)}`
-    : null;
+  return windowMs < minMs ? `must be at least ${formatDuration(minMs)}, but is ${formatDuration(windowMs)}` : null;
 }

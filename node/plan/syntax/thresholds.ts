@@ -2,6 +2,7 @@
 
 import type { Aggregator, Comparison, CustomMetricType, Plan, Threshold } from "../types.ts";
 import { LEDGER_METRICS } from "./ledger.ts";
+import { TARGET_PREFIX } from "./observe.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 import { type IsKnown, readTagList } from "./tag-list.ts";
@@ -98,11 +99,16 @@ export const SCRIPT_METRICS: DeclaredMetrics = new Map([
   ...Object.entries(GRPC_METRICS),
 ]);
 
-/** A plan with `observe` has these metrics. The CPU is in percent of one core, and the memory in bytes. */
+/** A plan with `observe.url` has these metrics. The CPU is in percent of one core, and the memory in bytes. */
 export const OBSERVED_METRICS: DeclaredMetrics = new Map([
   ["target_cpu", "gauge"],
   ["target_memory", "gauge"],
 ]);
+
+/** Returns true for a threshold on a gauge of the target, whether that is scraped or queried. */
+export function isOnTarget({ metric, isQueried }: Pick<Threshold, "metric" | "isQueried">): boolean {
+  return isQueried === true || OBSERVED_METRICS.has(metric);
+}
 
 /** The metric for the fraction of iterations that ended early. It is recorded only if a threshold uses it. */
 export const ITERATION_FAILED = "iteration_failed";
@@ -138,7 +144,7 @@ const EXAMPLES: Readonly<Record<CustomMetricType, string>> = {
   rate: "rate<0.01",
 };
 
-export type Selector = Pick<Threshold, "metric" | "tags">;
+export type Selector = Pick<Threshold, "metric" | "tags" | "isQueried">;
 
 export interface SelectorOptions {
   readonly declared?: DeclaredMetrics;
@@ -155,7 +161,7 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
   if (match === null) return bad("must be a metric, such as http_req_duration or http_req_duration{scenario:browse}");
   const metric = match[1]!;
   if (typeOf(metric, declared) === undefined) {
-    if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe`);
+    if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe.url`);
     if (LLM_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has a step with the key sse`);
     if (Object.hasOwn(LEDGER_METRICS, metric))
       return bad(`${metric} is measured only if the plan has a subscribe step`);
@@ -164,6 +170,10 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
       return bad(`${metric} is measured only if the plan has a step with the key ${key}`);
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);
     const names = [...Object.keys(METRICS), ...(declared?.keys() ?? [])];
+    if (metric.startsWith(TARGET_PREFIX))
+      return bad(
+        `${metric} needs a query of that name${didYouMean(metric, names)}; a threshold on a --query goes in --threshold`,
+      );
     return bad(`must be one of ${names.join(", ")}, but is ${metric}${didYouMean(metric, names)}`);
   }
   const list = match[2] === undefined ? good({ tags: {} }) : readTagList(match[2], isKnown);
@@ -182,15 +192,20 @@ const BOUND = /([+-]?\d{1,18}(?:\.\d{1,18})?(?:[eE][+-]?\d{1,2})?)/;
 const EXPRESSION = new RegExp(String.raw`^\s*${AGGREGATOR.source}\s*${COMPARISON.source}\s*${BOUND.source}\s*$`);
 
 /** Parses a threshold expression and checks that its aggregation and bound suit the metric. */
-export function readExpression(text: string, metric: string, declared?: DeclaredMetrics): Read<Expression> {
+export function readExpression(
+  text: string,
+  metric: string,
+  declared?: DeclaredMetrics,
+  isObserved = false,
+): Read<Expression> {
   const type = typeOf(metric, declared)!;
   const match = EXPRESSION.exec(text);
   if (match === null) return bad(`must be an expression such as ${EXAMPLES[type]}, but is ${shown(text)}`);
   const [, word, percentile, comparison, number] = match;
   if (percentile !== undefined && Number(percentile) > 100)
     return bad(`must have a percentile from 0 to 100, but is ${shown(text)}`);
-  // Also allow trend aggregations for the target's CPU and memory, because their latest value is of little use.
-  const known = OBSERVED_METRICS.has(metric) ? [...AGGREGATORS[type], ...AGGREGATORS.trend] : AGGREGATORS[type];
+  // Also allow trend aggregations for the gauges of the target, because their latest value is of little use.
+  const known = isObserved ? [...AGGREGATORS[type], ...AGGREGATORS.trend] : AGGREGATORS[type];
   if (!known.includes(word ?? "p(N)")) {
     return bad(`${metric} is a ${type}, which supports ${known.join(", ")}, but not ${word ?? `p(${percentile})`}`);
   }
@@ -204,6 +219,9 @@ export function readExpression(text: string, metric: string, declared?: Declared
     bound,
   });
 }
+
+/** With fewer samples in a window, a single slow or failed request could abort a run. A counter has no such noise. */
+export const MIN_WINDOW_SAMPLES = 20;
 
 /** The least, the greatest and the latest value of a time cannot be found by subtracting two totals. */
 export function mayHaveWindow(expression: string): boolean {

@@ -6,7 +6,7 @@ import { counted, duration } from "../format.ts";
 import { endpointsOf } from "../selection.ts";
 import { exceedsOwnDelay, whyBusier } from "./busy-machine.ts";
 import { type Compared, compareWith, DOUBLING, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
-import { movedSeries } from "./moved.ts";
+import { movedSeries, sourcesOf } from "./moved.ts";
 import { LAST_RUNS, medianOf } from "./noise.ts";
 import { INFLATED, inflationsOf, isInflated, whySpoiled, whyUnlike } from "./run-figures.ts";
 import { isSameLoad } from "./same-test.ts";
@@ -81,7 +81,8 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const isSmall = suspects.length > 0 && suspects.every(({ now, rise }) => !now.isShare && rise < MAX_NARROW_RISE);
   const isNarrow = maxWorse !== null && looksWorse && isTrusted && areFew && isSmall;
   const levels = isHistory ? driftOf(judged, baselines, limit) : {};
-  const moved = looksWorse ? movedSeries(runs.map(withLoad), withLoad(summary)) : [];
+  const observedIn = (run: Summary) => ({ ...withLoad(run), ...sourcesOf(run) });
+  const moved = looksWorse ? movedSeries(runs.map(observedIn), observedIn(summary)) : [];
 
   const notes: string[] = [];
   if (busy !== null)

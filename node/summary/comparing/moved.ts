@@ -1,13 +1,17 @@
-// Finds the series of `--observe` that changed between runs, and shows them. Nothing here can tell a cause from an effect.
+// Finds the series of `--observe` and the queries that changed between runs, and shows them. Nothing here can tell a cause
+// from an effect.
 
 import type { MovedSeries, ObservedSource, Summary } from "../../core/summary-type.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import type { ChartProps } from "../chart.ts";
 import { duration } from "../format.ts";
 import { baseName } from "../metrics.ts";
+import { queriedAt, queryNamesIn } from "../queried.ts";
+import { measuredPoints } from "../warm-up.ts";
 import { changeOf } from "./comparison.ts";
 import { noiseOf } from "./noise.ts";
 import { FALSE_ALARMS, type Figure } from "./run-figures.ts";
-import { mean, quantilesAt } from "./statistics.ts";
+import { mean, quantilesAt, varianceOf } from "./statistics.ts";
 
 const MAX_MOVED = 5;
 /** Otherwise one metric with many labels would fill the list. */
@@ -26,6 +30,24 @@ type Loaded = Run & { readonly requestsPerSecond?: number | undefined };
 type Digest = ObservedSource["series"][number] & { readonly isMean?: true };
 
 const quantile = quantilesAt(FALSE_ALARMS);
+
+/** Returns a run's sources with its queries as one more, or nothing if it has neither. */
+export function sourcesOf(summary: Summary): Run {
+  const { observed } = summary;
+  if (observed?.queriedSeconds === undefined) return observed?.sources === undefined ? {} : { observed };
+  const measured = measuredPoints(summary);
+  const series = queryNamesIn(measured).map((name) => {
+    const points = measured.flatMap((point): [number, number][] => {
+      const value = queriedAt(point, name);
+      return value === undefined ? [] : [[point.t, value]];
+    });
+    const values = points.map(([, value]) => value);
+    const standardError = Math.sqrt(varianceOf(values) / values.length) || 0;
+    return { name: TARGET_PREFIX + name, mean: mean(values), standardError, points };
+  });
+  const { sources = [], queriedSeconds: _last, ...counts } = observed;
+  return { observed: { ...observed, sources: [...sources, { url: "Prometheus", ...counts, leftOut: 0, series }] } };
+}
 
 /** Replaces the sum of each histogram or summary that has had events with its mean. */
 function withMeans(series: readonly Digest[]): Digest[] {

@@ -3,7 +3,9 @@
 import { withoutFormula } from "../../common/csv-formula.ts";
 import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import { durationsOfRun, protocolOf, trendOf } from "../metrics.ts";
+import { queriedAt, queryNamesIn } from "../queried.ts";
 import { measuredSeconds } from "../warm-up.ts";
 
 type Cell = string | number | undefined;
@@ -44,7 +46,7 @@ export function csv(summary: Summary): string {
   ]);
 }
 
-const SERIES_COLUMNS: readonly (readonly [string, keyof SeriesPoint])[] = [
+const SERIES_COLUMNS: readonly (readonly [string, Exclude<keyof SeriesPoint, "queried">])[] = [
   ["Seconds", "t"],
   ["Planned iterations/s", "target"],
   ["Iterations/s", "started"],
@@ -61,8 +63,12 @@ const SERIES_COLUMNS: readonly (readonly [string, keyof SeriesPoint])[] = [
 ];
 
 export function seriesCsv({ series }: Summary): string {
-  const rows = series.map((point) => SERIES_COLUMNS.map(([, field]) => point[field]));
-  return linesOf([SERIES_COLUMNS.map(([title]) => title), ...rows]);
+  const names = queryNamesIn(series);
+  const rows = series.map((point) => [
+    ...SERIES_COLUMNS.map(([, field]) => point[field]),
+    ...names.map((name) => queriedAt(point, name)),
+  ]);
+  return linesOf([[...SERIES_COLUMNS.map(([title]) => title), ...names.map((name) => TARGET_PREFIX + name)], ...rows]);
 }
 
 export function failuresCsv({ failures = [] }: Summary): string {

@@ -23,6 +23,7 @@ import {
   isCustom,
   isOfCalls,
   isOfDelivery,
+  isQueried,
   phasesOf,
   phaseText,
   protocolsOf,
@@ -272,7 +273,10 @@ function custom(summary: Summary, style: Style): string[] {
     return lines.length === 0 ? [] : [`    ${style.strong(title)}`, ...lines];
   };
   const [own, delivery] = [
-    section("CUSTOM", (name) => isCustom(name) && !isOfDelivery(name) && !isOfCalls(summary, name)),
+    section(
+      "CUSTOM",
+      (name) => isCustom(name) && !isOfDelivery(name) && !isOfCalls(summary, name) && !isQueried(summary, name),
+    ),
     section("DELIVERY", isOfDelivery),
   ];
   return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
@@ -344,7 +348,10 @@ function network(summary: Summary, style: Style): string[] {
 }
 
 function byPrefix(summary: Summary, style: Style, title: string, prefix: string): string[] {
-  const metrics = metricsOf(summary, (name) => name.startsWith(prefix) && !isCustom(name));
+  const metrics = metricsOf(
+    summary,
+    (name) => name.startsWith(prefix) && (!isCustom(name) || isQueried(summary, name)),
+  );
   return metrics.length === 0 ? [] : [`    ${style.strong(title)}`, ...metricLines(metrics, style)];
 }
 

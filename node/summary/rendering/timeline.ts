@@ -1,11 +1,13 @@
 // Derives the current figures and the charts of the console and the HTML report from a run's time series.
 
 import type { Period, SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, firstNames, trim } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { periodLabel, periodsOf } from "../periods.ts";
+import { queriedAt, queryNamesIn } from "../queried.ts";
 import { hasEnded } from "../state.ts";
 import { clock, counted, number } from "../words.ts";
 import { SIDES } from "./happened.ts";
@@ -19,7 +21,7 @@ const MAX_LISTED = 3;
 /** A low rate is averaged over about this many requests. With fewer, one more or less would look like a change. */
 const REQUESTS_PER_WINDOW = 5;
 
-type Field = Exclude<keyof SeriesPoint, "generator">;
+type Field = Exclude<keyof SeriesPoint, "generator" | "queried">;
 
 /**
  * Returns the points without the incomplete last ones, which would look like a drop in the rate. While a long run is
@@ -29,10 +31,14 @@ export function completePoints(summary: Summary): SeriesPoint[] {
   const { series, durationSeconds, current, recent = [] } = summary;
   if (current !== undefined) {
     const before = series.filter(({ t }) => (recent.length > 0 ? t < recent[0]!.t : t <= current.t));
-    // The target's CPU and memory exist only in `series`, so copy them to the per-second points.
+    // The target's values exist only in `series`, so copy them to the per-second points.
     const observed = (t: number): Partial<SeriesPoint> => {
-      const { targetCpu, targetMemory } = series.findLast((point) => point.t <= t) ?? {};
-      return { ...(targetCpu !== undefined && { targetCpu }), ...(targetMemory !== undefined && { targetMemory }) };
+      const { targetCpu, targetMemory, queried } = series.findLast((point) => point.t <= t) ?? {};
+      return {
+        ...(targetCpu !== undefined && { targetCpu }),
+        ...(targetMemory !== undefined && { targetMemory }),
+        ...(queried && { queried }),
+      };
     };
     return [...before, ...recent.map((point) => ({ ...point, ...observed(point.t) }))];
   }
@@ -181,7 +187,8 @@ function chartsOf(points: readonly SeriesPoint[], noun: string, window: number):
       isSparse: window > 1,
       values: points.map((point) => (point.p99 === 0 ? null : point[field])),
     });
-  const observed = (name: string, field: Field) => ifAny(name, field, "purple", { values: scraped(points, field) });
+  const observed = (name: string, field: Field) =>
+    ifAny(name, field, "purple", { values: scraped(points, (point) => point[field]) });
   const averaged = window > 1 ? `, averaged over ${duration(1000 * window * intervalS(points.map(({ t }) => t)))}` : "";
   const isFilled = true;
   const isDashed = true;
@@ -222,15 +229,26 @@ function chartsOf(points: readonly SeriesPoint[], noun: string, window: number):
     },
     { title: "Target memory", lines: observed("resident", "targetMemory"), format: bytes },
   ];
-  return charts.filter(({ lines }) => lines.length > 0);
+  return [...charts.filter(({ lines }) => lines.length > 0), ...queryCharts(points)];
+}
+
+function queryCharts(points: readonly SeriesPoint[]): Omit<ChartProps, "atS">[] {
+  return queryNamesIn(points).map((name) => ({
+    title: TARGET_PREFIX + name,
+    lines: [{ name: "from Prometheus", colour: "purple", values: scraped(points, (point) => queriedAt(point, name)) }],
+    format: number,
+  }));
 }
 
 /** Repeats each scraped value until the next scrape, but for at most two scrape intervals, as the target may be down. */
-function scraped(points: readonly SeriesPoint[], field: Field): (number | null)[] {
-  const maxGapS = 2 * intervalS(points.flatMap((point) => (point[field] === undefined ? [] : [point.t])));
+function scraped(
+  points: readonly SeriesPoint[],
+  valueOf: (point: SeriesPoint) => number | undefined,
+): (number | null)[] {
+  const maxGapS = 2 * intervalS(points.flatMap((point) => (valueOf(point) === undefined ? [] : [point.t])));
   let last: SeriesPoint | undefined;
   return points.map((point) => {
-    if (point[field] !== undefined) last = point;
-    return last !== undefined && point.t - last.t < maxGapS ? last[field]! : null;
+    if (valueOf(point) !== undefined) last = point;
+    return last !== undefined && point.t - last.t < maxGapS ? valueOf(last)! : null;
   });
 }

@@ -39,7 +39,7 @@ const page = (cpu: number, start = 1) =>
 it("memory comes from each scrape, and CPU from two of the same process", async () => {
   const { observations, requests } = await observed([page(5), page(5), page(6), page(9, 2), 503, page(9, 2), "up 1\n"]);
   assert.deepEqual(
-    observations.map(({ cpuPercent, memoryBytes }) => [cpuPercent && Math.sign(cpuPercent), memoryBytes]),
+    observations.map(({ values: { cpu = null, memory = null } }) => [cpu && Math.sign(cpu), memory]),
     [
       [null, 25e6],
       [0, 25e6],

@@ -125,7 +125,7 @@ describe("an observed target", () => {
     scrapes.forEach((scrape, index) => {
       solo.wait(index === 0 ? 500 : 1000);
       assert.equal(solo.machine.isObserver(solo.run), true);
-      solo.input({ kind: "observed", atMs: solo.nowMs, cpuPercent: null, memoryBytes: null, error: null, ...scrape });
+      solo.input({ kind: "observed", atMs: solo.nowMs, values: {}, error: null, ...scrape });
       solo.report({ done: false, points: [point(index, 1)] });
     });
     solo.wait(3000);
@@ -134,7 +134,7 @@ describe("an observed target", () => {
   }
 
   it("has its CPU and memory in the metrics, the thresholds and the points over time", () => {
-    const scrapes = [{ memoryBytes: 5e6 }, { cpuPercent: 90, memoryBytes: 7e6 }, { cpuPercent: 0, memoryBytes: 6e6 }];
+    const scrapes = [{ memory: 5e6 }, { cpu: 90, memory: 7e6 }, { cpu: 0, memory: 6e6 }].map((values) => ({ values }));
     const thresholds = ["value<70", "max<70", "avg<70"].map((text) => threshold(text, "target_cpu"));
     const summary = observed(scrapes, thresholds);
     assert.deepEqual(summary.metrics.target_memory, { type: "gauge", value: 6e6, min: 5e6, max: 7e6 });

@@ -18,6 +18,7 @@ import { parseOption } from "../../../loader/options/spec.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
 import { startingWith } from "../../../loader/overrides.ts";
 import { isForever } from "../../../plan/syntax/forever.ts";
+import { readPrometheus } from "../../../plan/syntax/observe.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { originOf } from "../loader/hosts.ts";
 import { inspect, type Written } from "../loader/inspection.ts";
@@ -41,7 +42,7 @@ export async function serveConsole(
 ): Promise<number> {
   const { options, inspection } = started;
   const hosts = inspection.classes.flatMap(({ host }) => originOf(options.host ?? host ?? "") ?? []);
-  const allowed = await allowedTargets({ targets: hosts }, values["allow-target"], io);
+  const allowed = await allowedTargets({ targets: [...hosts, ...prometheusOf(values)] }, values["allow-target"], io);
   const runs = new Runs(values, reporter, io);
   const form = formOf(started);
   const start = (filled: FilledLocustForm) =>
@@ -72,6 +73,12 @@ export async function serveConsole(
   }
   const code = await reporter.end();
   return runs.incompleteCode ?? code;
+}
+
+/** An invalid URL is reported when a run is started. */
+function prometheusOf({ prometheus }: Values): string[] {
+  const read = readPrometheus(prometheus);
+  return read.ok ? [read.value.url] : [];
 }
 
 /** Starts the console's runs. As in Locust, only one runs at a time, and the final reports cover the last run. */
