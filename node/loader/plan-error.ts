@@ -3,6 +3,12 @@
 import { countOf, type PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
 
+/** Returns what to do if an agent has tried a plan's queries and refused one. `validate` would not find such an error. */
+export function hintOfQueries(faults: readonly PlanDiagnostic[]): string | null {
+  const isOfQuery = faults.some(({ path }) => path.startsWith("observe.queries."));
+  return isOfQuery ? "Nothing was started. Check --prometheus and --query, or the plan's observe." : null;
+}
+
 export class PlanError extends LoadswarmError {
   readonly file: string;
   readonly faults: readonly PlanDiagnostic[];

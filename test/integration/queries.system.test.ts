@@ -127,6 +127,7 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
       /range.*matrix/,
     ])
       assert.match(stderr, message);
+    assert.match(stderr, /Check --prometheus and --query/);
     assert.doesNotMatch(stderr, /good/);
     assert.equal(requests, before);
   });

@@ -29,6 +29,7 @@ export interface ObserverOptions {
   readonly signal: AbortSignal;
   isObserver(): boolean;
   nowMs(): number;
+  /** This is infinite while the start of the run is unknown. */
   startAtMs(): number;
   /** Resolves to the last time that any agent has queried for, in seconds since the start, or to null. */
   queriedSeconds(): Promise<number | null>;
@@ -44,7 +45,12 @@ export async function observe(
   const { guard, signal, isObserver } = options;
   const driver = new HttpDriver(guard);
   const inEachTurn = async (work: () => Promise<void>): Promise<void> => {
-    for (; !signal.aborted; await sleep(POLL_MS, null, { signal })) if (isObserver()) await work();
+    while (!signal.aborted) {
+      if (isObserver()) await work();
+      // The first check is at the start of the run, or a short run would end without a value.
+      const untilStartMs = options.startAtMs() - options.nowMs();
+      await sleep(untilStartMs > 0 ? Math.min(POLL_MS, Math.ceil(untilStartMs)) : POLL_MS, null, { signal });
+    }
   };
   try {
     await Promise.all([
@@ -103,7 +109,7 @@ async function keepQuerying(
 ): Promise<void> {
   const { network, secrets, signal, isObserver, nowMs, observed } = options;
   const startAtMs = options.startAtMs();
-  // The first step is asked for at once, so that even the shortest run has a value.
+  // The first step is asked for at once, so that a short run has a value.
   const dueStep = (): number => Math.max(0, Math.floor((nowMs() - startAtMs - QUERY_DELAY_MS) / intervalMs));
   const doneSeconds = nowMs() - startAtMs < 2 * POLL_MS ? null : await options.queriedSeconds();
   let next = doneSeconds === null ? 0 : Math.round((1000 * doneSeconds) / intervalMs) + 1;

@@ -134,7 +134,7 @@ export class RunSupport {
       signal: ended.signal,
       isObserver: () => shell.machine.isObserver(run),
       nowMs,
-      startAtMs: () => shell.machine.runs.get(run)!.control.startAtMs!,
+      startAtMs: () => shell.machine.runs.get(run)?.control.startAtMs ?? Infinity,
       queriedSeconds: async () =>
         (await this.#options.summaryOf(run).catch(() => null))?.observed?.queriedSeconds ?? null,
       observed: (observation) => {

@@ -10,7 +10,7 @@ import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { RunState } from "../../core/events.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
-import { PlanError } from "../../loader/plan-error.ts";
+import { hintOfQueries, PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { warn } from "../warnings.ts";
@@ -98,7 +98,7 @@ async function post(
 
 /** The command has already validated the plan, so a refusal is due to the agents' settings or environment. */
 function refusalHint({ plan }: LoadedPlan, { faults }: RefusedError, address: SwarmAddress): string {
-  const hints = ["Nothing was started."];
+  const hints = [hintOfQueries(faults) ?? "Nothing was started."];
   if (faults.some(({ path }) => path === "target")) hints.push(remedyText("target", address));
   // A fault with an empty path means that the agent cannot run this plan at all.
   if (faults.some(({ path }) => path === "")) {

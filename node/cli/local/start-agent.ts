@@ -2,7 +2,7 @@
 
 import type { Agent } from "../../agent/agent.ts";
 import type { AgentConfig, ServedAgent } from "../../api/start.ts";
-import { PlanError } from "../../loader/plan-error.ts";
+import { hintOfQueries, PlanError } from "../../loader/plan-error.ts";
 
 export interface RunningAgent extends ServedAgent {
   /** The `HOST:PORT` at which other agents reach this agent, or null if it runs alone. */
@@ -24,8 +24,9 @@ export async function publishOn(
 ): Promise<string> {
   for (const bytes of blobs.values()) await agent.addBlob(bytes);
   const published = await agent.commands.publish(text, null);
-  if (!published.ok) throw new PlanError(file, published.faults);
-  return published.run.spec.id;
+  if (published.ok) return published.run.spec.id;
+  const hint = hintOfQueries(published.faults);
+  throw new PlanError(file, published.faults, undefined, hint === null ? undefined : { hint });
 }
 
 /** Converts `/ip4/127.0.0.1/tcp/7400/p2p/…` to `127.0.0.1:7400`. Returns null if the multiaddr is not a TCP address. */

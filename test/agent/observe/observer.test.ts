@@ -27,6 +27,7 @@ async function observed(responses: readonly (string | number)[], policy = { loop
       signal: ended.signal,
       isObserver: () => true,
       nowMs: Date.now,
+      startAtMs: () => 0,
       observed: (one) => observations.push(one) === responses.length && ended.abort(),
     },
   );

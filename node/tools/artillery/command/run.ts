@@ -21,7 +21,7 @@ import type { LogLine } from "../../../engine/resources.ts";
 import { Input } from "../../../loader/files/input.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
-import { PlanError } from "../../../loader/plan-error.ts";
+import { hintOfQueries, PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { asWholeRun, hasOnlyWarmedUp, countedSecondsOf, measuredIterations } from "../../../summary/warm-up.ts";
@@ -71,7 +71,8 @@ export async function run({ given, positionals }: PeerArguments, destination: De
   }
   return start(loaded).catch(async (error: unknown) => {
     // A PlanError means that the agent refused the script before it ran, so convert the file to a plan and retry.
-    if (!(error instanceof PlanError)) throw error;
+    // Its queries would be refused in a plan too.
+    if (!(error instanceof PlanError) || hintOfQueries(error.faults) !== null) throw error;
     const asPlan = { ...flags, command: { ...command, isConverted: true } };
     const converted = await loadSource(file, asPlan, io, "user", kind);
     if (converted.hasCode) throw error;
