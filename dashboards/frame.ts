@@ -51,12 +51,17 @@ export interface Description {
   readonly rows: readonly Row[];
 }
 
-/** Each agent counts the membership events that it sees, so an event is marked if any agent saw it. */
-const SEEN_BY_ANY = (event: string): string => `max by(event) (${event}) > 0`;
+/** Each agent counts the membership events that it sees, so a step is marked if the count of any agent has risen in it. */
+const SEEN_BY_ANY = (events: string): string =>
+  `max by(event) (last_over_time(${events}${W}) - last_over_time(${events}${W} offset $__interval)) > 0`;
 /**
- * A joining agent learns about existing runs late, so a run event is marked only if half of the agents see it at once.
+ * A joining agent learns about existing runs late, so a run event is marked only if half of the agents see it within a window.
+ * Grafana would join the points of that window into a band, so only the first is kept.
  */
-const SEEN_BY_HALF = (event: string): string => `quantile by(event) (0.5, ${event}) >= 1`;
+const SEEN_BY_HALF = (events: string): string =>
+  ["", " offset $__interval"]
+    .map((offset) => `quantile by(event) (0.5, increase(${events}${W}${offset})) >= 1`)
+    .join(" unless ");
 
 /** These annotations mark swarm events on every graph. Of two marks at one time, the later in this list is on top. */
 const ANNOTATIONS: readonly (readonly [
@@ -90,10 +95,7 @@ export function dashboardOf(description: Description): Dashboard {
     .withVariable(datasourceVariable());
   for (const variable of [...intervalVariables(), ...variables]) builder.withVariable(variable);
   for (const [name, colour, events, aggregate] of ANNOTATIONS) {
-    const seen = (offset: string): string =>
-      aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}${W}${offset})`);
-    // An increase lasts for the whole window, and Grafana would join its points into a band. So only the first one is kept.
-    const expr = `${seen("")} unless ${seen(" offset $__interval")}`;
+    const expr = aggregate(`loadswarm_swarm_events_total{event=~"${events}"}`);
     const target = new DataqueryBuilder().expr(expr).refId("events").interval(minStep).range();
     builder.annotation(
       new AnnotationQueryBuilder()

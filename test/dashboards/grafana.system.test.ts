@@ -284,7 +284,8 @@ describe("a dashboard that is opened as in Grafana", { skip }, () => {
     await push("a", 0, 3000, (atS) => [reading(S.events, Math.floor(atS / 415), "lost")]);
     for (const name of ["endurance", "swarm-health"]) {
       const [{ values }] = await (await open(name, 3000 - 24 * 3600, 3000)).query("Crashed (red)");
-      assert.equal(values.length, 7, "each crash is one point, which Grafana draws as a line");
+      const own = values.filter(([atS]) => atS > baseS);
+      assert.equal(own.length, 7, `each crash is one point, which Grafana draws as a line: ${own.join(" ")}`);
       for (let crash = 1; crash < 7; crash++) {
         const isNear = ([atS]) => atS - baseS >= 415 * crash && atS - baseS <= 415 * crash + 120;
         assert.ok(values.some(isNear), `${name}: crash ${crash}`);
