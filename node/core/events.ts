@@ -24,6 +24,7 @@ import type {
   RunId,
   RunRecord,
   RunSpec,
+  SetupOutcomes,
 } from "./records.ts";
 import type { StableState } from "./stable-state.ts";
 import type { Summary } from "./summary-type.ts";
@@ -68,8 +69,7 @@ export interface PhaseResult {
   readonly data: string | null;
   readonly error: string;
   readonly timedOut?: true;
-  /** See `PhaseRecord`. */
-  readonly failures?: readonly number[];
+  readonly outcomes?: SetupOutcomes;
   readonly series: readonly Series[];
 }
 

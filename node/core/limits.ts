@@ -650,8 +650,8 @@ export const MAX_REASON_LENGTH = 2000;
 export const PHASE_SLACK_MS = 15_000;
 /** A setup or teardown fails after this many members have died while running it, because it may be what kills them. */
 export const MAX_PHASE_ATTEMPTS = 5;
-/** A setup with more kinds of failure than this does not list them, so they cannot fail its renewals. */
-export const MAX_SETUP_FAILURES = 1000;
+/** A setup with more endpoints, checks and kinds of failure lists none, so only their values can fail its renewals. */
+export const MAX_SETUP_HASHES = 1000;
 /** The timing of renewals. A token should live for two intervals, so several attempts must fit into one. */
 export const RENEWAL = {
   /** An attempt may always take this long. With less, a slow identity provider could fail every one at a short interval. */
@@ -664,10 +664,10 @@ export const RENEWAL = {
   pauseMs: 500,
   maxPauseMs: 10_000,
   maxPauseFraction: 1 / 8,
+  /** After a setup in doubt, this many attempts fail if they repeat its failure. More would delay the first value. */
+  attemptsInDoubt: 3,
   /** A renewal is not called overdue within this time, which covers its thread and a quick login. */
   usualMs: 2000,
-  /** Iterations in flight keep an overdue value for about this long after it has been replaced. */
-  lingersMs: 1500,
 } as const;
 /** A run is aborted if most members still lack its files after this long. */
 export const PREPARE_TIMEOUT_MS = 600_000;

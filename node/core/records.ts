@@ -167,9 +167,15 @@ export interface PhaseRecord {
     readonly data: string | null;
     readonly error: string;
     readonly timedOut?: true;
-    /** Hashes of the requests and checks that failed in a setup that is renewed. A renewal may repeat those failures. */
-    readonly failures?: readonly number[];
+    readonly outcomes?: SetupOutcomes;
   };
+}
+
+/** How the requests and checks of a setup have ended, for its renewals to be compared with (agent/runs/renewal-failures.ts). */
+export interface SetupOutcomes {
+  readonly hashes: readonly number[];
+  /** A request has failed that may have been the login, so the result is renewed at once. */
+  readonly isInDoubt: boolean;
 }
 
 export interface Renewal {

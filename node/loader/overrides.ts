@@ -45,6 +45,7 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
   const { rate = null, duration = null, vus = null } = values;
   if ((rate ?? duration ?? vus) === null) return null;
   const load = lastScenariosOf(plan);
+  if (vus !== null) refuseCleanupAsLoad(plan, "--vus");
   if (vus !== null) replaceByUsers(document, load, vus, values["spawn-rate"] ?? null, duration);
   else if (duration !== null && [duration, ...load.map(lengthMsOf)].some(isForever)) {
     const warning = overrideLoad(document, plan, file, { ...values, duration: null });
@@ -56,14 +57,27 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
   return awaitedLoadWarning(plan);
 }
 
-/** Fixed iterations that others wait for are usually seeding. Any other scenario may be the load that the user means. */
 export function awaitedLoadWarning(plan: Plan): string | null {
   const load = lastScenariosOf(plan);
-  const unchanged = plan.scenarios.filter((one) => !load.includes(one) && !hasFixedIterations(one.executor));
+  const unchanged = plan.scenarios.filter((one) => !load.includes(one) && !isSeeding(one));
   if (unchanged.length === 0) return null;
   return `only the load of ${namesOf(load)} is changed; ${namesOf(unchanged)} will run as written, because of startAfter`;
 }
 
+/** Throws if new executors would turn what looks like a cleanup into the load. It may well delete something. */
+export function refuseCleanupAsLoad(plan: Plan, what: string): void {
+  const load = lastScenariosOf(plan);
+  const awaited = plan.scenarios.filter((one) => !load.includes(one) && !isSeeding(one));
+  if (awaited.length === 0 || !load.every(({ executor }) => hasFixedIterations(executor))) return;
+  const message = `${what} would repeat ${namesOf(load)}, because only the scenarios that nothing waits for count as the load`;
+  throw usageError(
+    message,
+    `If ${namesOf(awaited)} is the load, make ${namesOf(load)} the teardown. Or set the load in the file.`,
+  );
+}
+
+/** Any other scenario that others wait for may be the load that the user means. */
+const isSeeding = ({ executor, after }: Scenario): boolean => hasFixedIterations(executor) && after === undefined;
 const namesOf = (scenarios: readonly Scenario[]): string => scenarios.map(({ name }) => name).join(", ");
 const lengthMsOf = ({ executor }: Scenario): number => executorDurationMs(executor);
 const isPaced = (one: Scenario): one is Scenario & { executor: ArrivalRateExecutor } => "curve" in one.executor;
@@ -80,9 +94,7 @@ function overridePaced(document: Document, plan: Plan, file: string, values: Sou
   const { name, executor } = paced[0]!;
   const timeFactor = duration === null ? 1 : duration / executorDurationMs(executor);
   scaleArrivals(document.scenarios[name]!, executor, rate, timeFactor);
-  const others = plan.scenarios.filter(
-    (one) => one.name !== name && (load.includes(one) || !hasFixedIterations(one.executor)),
-  );
+  const others = plan.scenarios.filter((one) => one.name !== name && (load.includes(one) || !isSeeding(one)));
   if (others.length === 0) return null;
   return `--rate and --duration change only the arrival-rate scenario; ${namesOf(others)} will run as written`;
 }

@@ -12,7 +12,7 @@ import {
   HANDOVER,
   LOGS,
   MAX_ABSENCES,
-  MAX_SETUP_FAILURES,
+  MAX_SETUP_HASHES,
   MEMBERS_KEPT,
   RECENT_PREDECESSORS,
 } from "../core/limits.ts";
@@ -110,7 +110,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Ballot.locksGaps": MAX_POSITIONS,
   "Commit.locksGaps": MAX_POSITIONS,
   "Member.addresses": MAX_ADDRESSES,
-  "PhaseFailures.hashes": MAX_SETUP_FAILURES,
+  "SetupOutcomes.hashes": MAX_SETUP_HASHES,
   "Query.have": MEMBERS_KEPT,
   "Scope.askGaps": MAX_POSITIONS,
   "Scope.avoidGaps": MAX_POSITIONS,

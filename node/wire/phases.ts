@@ -50,7 +50,6 @@ function phaseToWire({ result, ...attempt }: PhaseRecord): Loose {
   return {
     ...attempt,
     ...result,
-    failures: result?.failures && { hashes: result.failures },
     outcome: OUTCOMES.indexOf(result?.outcome ?? null),
   };
 }
@@ -126,9 +125,10 @@ function phaseFromWire(wire: Loose, maxDataBytes: number, maxAttempt = MAX_PHASE
   const data = dataOf(wire, maxDataBytes);
   const endedAtMs = timeMs(wire, "endedAtMs");
   const result = { outcome, endedAtMs, data, error: text(wire, "error", MAX_REASON_LENGTH) };
-  const failures = message(wire, "failures");
+  const ofSetup = message(wire, "outcomes");
+  const outcomes = ofSetup && { hashes: counts(ofSetup, "hashes"), isInDoubt: ofSetup["isInDoubt"] === true };
   const timedOut = wire["timedOut"] === true && ({ timedOut: true } as const);
-  return { ...attempt, result: { ...result, ...timedOut, ...(failures && { failures: counts(failures, "hashes") }) } };
+  return { ...attempt, result: { ...result, ...timedOut, ...(outcomes && { outcomes }) } };
 }
 
 function absencesFromWire(wire: Loose | null): Absence[] {

@@ -180,3 +180,13 @@ test("--duration takes no length from the default limit of fixed iterations besi
   const [once, load] = parse(withOverrides(loaded, "f", { duration: 60_000 })).plan.scenarios;
   assert.deepEqual([once.executor.maxDurationMs, load.executor.durationMs], [60_000, 60_000]);
 });
+
+test("--vus does not turn a cleanup into the load", () => {
+  const flow = [{ get: "/" }];
+  const scenarios = {
+    load: { executor: "constant-vus", vus: 3, duration: "30s", flow },
+    cleanup: { executor: "shared-iterations", vus: 1, iterations: 1, startAfter: "load", flow },
+  };
+  const loaded = parse({ name: "p", target: "http://127.0.0.1:9", scenarios });
+  assert.throws(() => withOverrides(loaded, "f", { vus: 50, duration: 60_000 }), /--vus would repeat cleanup/);
+});

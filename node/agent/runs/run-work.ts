@@ -7,7 +7,7 @@ import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "../metrics/agent-metrics.ts";
 import type { RunEffect, Shell } from "../runtime/shell.ts";
 import type { Preparations } from "./preparations.ts";
-import { judgedBy, withFailures } from "./renewal-failures.ts";
+import { judged, withOutcomes } from "./renewal-failures.ts";
 import type { SetupResults } from "./setup-results.ts";
 
 export interface RunWorkOptions {
@@ -88,8 +88,8 @@ export class RunWork {
     };
     // The engine applies the phase's timeout, and turns every error into a result.
     let result: PhaseResult = await setupResults.runPhase(phase, run, plan, inputs, cancel.signal);
-    if (phase === "setup" && plan.renewEveryMs !== undefined) result = withFailures(result);
-    if (phase === "renew") result = judgedBy(shell.machine.runs.get(run)?.control.setup?.result?.failures, result);
+    if (phase === "setup" && plan.renewEveryMs !== undefined) result = withOutcomes(result);
+    if (phase === "renew") result = judged(result, shell.machine.runs.get(run)?.control);
     metrics.phaseEnded(run, result.series, startMs);
     // If the phase was cancelled and started again, drop this late result, which belongs to the old attempt.
     if (this.#phases.get(key) !== cancel) return;

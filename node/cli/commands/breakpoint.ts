@@ -11,7 +11,7 @@ import { standardStream } from "../../common/standard-stream.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
-import { awaitedLoadWarning } from "../../loader/overrides.ts";
+import { awaitedLoadWarning, refuseCleanupAsLoad } from "../../loader/overrides.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Ceiling } from "../../plan/schedule/ceilings.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
@@ -68,6 +68,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null, "warm-up": null }, io);
   io.ownSwarm?.expect(loaded, {});
   let range = rangeOf(loaded.plan, values);
+  refuseCleanupAsLoad(loaded.plan, "breakpoint");
   warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>
     values[name] === null ? [] : [{ flag: `--${name}`, file: values[name] }],

@@ -13,11 +13,11 @@ export interface Chain extends Span {
   readonly last: number;
 }
 
-export function chainsOf(counts: Counts): Chain[] {
+export function chainsOf(counts: Counts, maxGapSlots = MAX_GAP_SLOTS): Chain[] {
   const chains: { first: number; last: number }[] = [];
   for (const slot of counts.keys()) {
     const chain = chains.at(-1);
-    if (chain !== undefined && slot - chain.last <= MAX_GAP_SLOTS + 1) chain.last = slot;
+    if (chain !== undefined && slot - chain.last <= maxGapSlots + 1) chain.last = slot;
     else chains.push({ first: slot, last: slot });
   }
   return chains.map(({ first, last }) => ({ first, last, fromMs: startMsOf(first), untilMs: startMsOf(last + 1) }));

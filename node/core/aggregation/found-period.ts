@@ -49,8 +49,8 @@ export interface Found extends Span, Details, OfOverlap {
   /** True for errors that came only after a long wait. */
   readonly hasWaited?: boolean;
   readonly isOngoing: boolean;
-  /** The part of a period of renewal in which load waited to resume. */
-  wait?: Span | null;
+  /** The part of a period of renewal in which the agents of the period `after` waited to resume. */
+  wait?: (Span & { readonly after: Found }) | null;
   /** The load that a period has cost is known only once all periods are. */
   missedIterations?: number;
   missedVuMs?: number;

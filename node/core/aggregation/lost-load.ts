@@ -67,7 +67,8 @@ export function arrivalsIn({ fromMs, untilMs }: Span, { plan, elapsedMs }: Timel
 }
 
 /** Returns the part of the load that the agents of a period had. */
-export function fractionOf({ kind, count, isTotal, fromMs }: Found, input: TimelineInput): number {
+export function fractionOf({ kind, count, isTotal, fromMs, wait }: Found, input: TimelineInput): number {
+  if (wait) return fractionOf(wait.after, input);
   const isOfAgents = kind === "agent_lost" || kind === "no_quorum" || kind === "overloaded";
   if (!isOfAgents || isTotal || count === undefined) return 1;
   return count / Math.max(count, input.membersAt(fromMs));

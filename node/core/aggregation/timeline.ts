@@ -85,7 +85,7 @@ function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] 
   return periods.filter(
     (one) =>
       (isEvident(one) && lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0)) ||
-      (one.kind === "renewal" && one.count !== undefined) ||
+      (one.kind === "renewal" && (one.count !== undefined || one.wait)) ||
       (isLossTold && (one.missedIterations || one.missedVuMs)),
   );
 }

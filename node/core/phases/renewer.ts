@@ -1,7 +1,7 @@
 // Decides when this agent renews the result of one run's setup, and notes the times in which its VUs had an overdue one.
 
 import { PER_SECOND } from "../../metrics/series/per-second.ts";
-import { NEVER, RENEWAL } from "../limits.ts";
+import { NEVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { MemberId, Renewal, RunRecord } from "../records.ts";
 import { neverReady } from "../runs/phase-record.ts";
@@ -45,12 +45,14 @@ export class Renewer {
     const sends = run.spec.plan.onMinority === "hold" || this.#membership.agreement.hasLease(nowMs);
     this.#sendsSinceMs = sends ? Math.min(this.#sendsSinceMs, nowMs) : NEVER;
     if (!sends || nowMs < overdueFromMs(run)) {
-      if (this.#overdue !== null) this.#overdue.untilMs += RENEWAL.lingersMs;
+      // A report counts whole seconds, and must not miss a shorter time.
+      if (this.#overdue !== null) this.#overdue.untilMs = Math.max(this.#overdue.untilMs, this.#overdue.fromMs + 1000);
       this.#overdue = null;
       return;
     }
     if (this.#overdue === null) {
-      const fromMs = Math.max(this.#sendsSinceMs, setupDataAtMs(run.control) + run.spec.plan.renewEveryMs!);
+      const dueMs = Math.min(overdueFromMs(run), setupDataAtMs(run.control) + run.spec.plan.renewEveryMs!);
+      const fromMs = Math.max(this.#sendsSinceMs, dueMs);
       this.#overdue = { metric: PER_SECOND.overdue, fromMs, untilMs: nowMs };
       if (this.problems.push(this.#overdue) > MAX_KEPT) this.problems.shift();
     }

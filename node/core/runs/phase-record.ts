@@ -63,7 +63,7 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
   if (order !== 0) return order > 0 ? a : b;
   // An older agent passes on a result without the fields that it does not know.
   const known = ({ result }: PhaseRecord): number =>
-    Number(result?.timedOut === true) + Number(result?.failures !== undefined);
+    Number(result?.timedOut === true) + Number(result?.outcomes !== undefined);
   if (attemptText(a) === attemptText(b)) return known(b) > known(a) ? b : a;
   return attemptText(a) < attemptText(b) ? a : b;
 }

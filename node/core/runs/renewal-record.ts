@@ -30,7 +30,7 @@ export function renewalDueMs(run: RunRecord, isLost: (member: string) => boolean
   const everyMs = run.spec.plan.renewEveryMs!;
   const { member, beganAtMs, result } = control.renewal?.latest ?? control.setup!;
   if (result === undefined) return isLost(member) ? beganAtMs : beganAtMs + renewalTimeoutMs(run) + RENEWAL.slackMs;
-  if (result.outcome === "passed") return beganAtMs + everyMs;
+  if (result.outcome === "passed") return isInDoubt(control) ? result.endedAtMs : beganAtMs + everyMs;
   const maxPauseMs = Math.max(RENEWAL.pauseMs, Math.min(RENEWAL.maxPauseMs, everyMs * RENEWAL.maxPauseFraction));
   return result.endedAtMs + Math.min(maxPauseMs, attemptsSinceValue(control) * RENEWAL.pauseMs);
 }
@@ -38,15 +38,23 @@ export function renewalDueMs(run: RunRecord, isLost: (member: string) => boolean
 /** Returns from when the newest value is overdue: once an attempt has failed, or a login as slow as the setup would be over. */
 export function overdueFromMs({ spec: { plan }, control }: RunRecord): number {
   const everyMs = plan.renewEveryMs!;
-  const hasFailed = attemptsSinceValue(control) > Number(control.renewal?.latest.result === undefined);
+  if (isInDoubt(control)) return setupDataAtMs(control);
+  const underWay = control.renewal !== undefined && control.renewal.latest.result === undefined ? 1 : 0;
+  const hasFailed = attemptsSinceValue(control) - underWay > 0;
   const usualMs = Math.max(RENEWAL.usualMs, Math.min(everyMs, 1.5 * setupMsOf(control)));
   return setupDataAtMs(control) + everyMs + (hasFailed ? 0 : usualMs);
 }
 
-/** Returns true while the start waits, because the setup took so long that its login is older than the interval. */
-export function awaitsFirstRenewal({ spec: { plan }, control: { setup, renewal } }: RunRecord, nowMs: number): boolean {
+/** Returns true while the start waits, because the setup's login may have failed, or is already older than the interval. */
+export function awaitsFirstRenewal({ spec: { plan }, control }: RunRecord, nowMs: number): boolean {
+  const { setup, renewal } = control;
   if (plan.renewEveryMs === undefined || setup?.result === undefined || renewal?.value !== undefined) return false;
-  return nowMs >= setup.beganAtMs + plan.renewEveryMs && nowMs < setup.result.endedAtMs + MAX_RENEWAL_WAIT_MS;
+  const isDue = isInDoubt(control) || nowMs >= setup.beganAtMs + plan.renewEveryMs;
+  return isDue && nowMs < setup.result.endedAtMs + MAX_RENEWAL_WAIT_MS;
+}
+
+function isInDoubt({ setup, renewal }: RunControl): boolean {
+  return renewal?.value === undefined && setup?.result?.outcomes?.isInDoubt === true;
 }
 
 function attemptsSinceValue({ renewal }: RunControl): number {

@@ -34,7 +34,7 @@ function lostIn(before: readonly unknown[], after: readonly unknown[], path: str
 function typeOf(value: unknown): Type {
   if (value === undefined || value === null || value === "") return "missing";
   if (typeof value === "string") return OF_MISSING_VALUE.test(value.slice(-20)) ? "missing" : "scalar";
-  if (Array.isArray(value)) return value.length === 0 ? "missing" : "list";
+  if (Array.isArray(value)) return "list";
   if (typeof value === "object") return JSON.isRawJSON(value) ? "scalar" : "map";
   return typeof value === "boolean" ? "boolean" : "scalar";
 }

@@ -29,7 +29,7 @@ export class Resumption {
   }
 
   /** Takes the time of the newest result. `inFlight` returns the iterations that have begun before it. */
-  renew(setupDataAtMs: number, inFlight: () => readonly Iteration[]): void {
+  takeResult(setupDataAtMs: number, inFlight: () => readonly Iteration[]): void {
     if (setupDataAtMs === this.#setupDataAtMs) return;
     for (const iteration of inFlight()) this.#replaced.getOrInsert(iteration, this.#setupDataAtMs);
     this.#setupDataAtMs = setupDataAtMs;
@@ -60,8 +60,8 @@ export class Resumption {
     return wasLost;
   }
 
-  #waits({ renewedAtMs, lapsedAtMs }: Lease, nowMs: number): boolean {
-    const sinceMs = this.#waitsSinceMs ?? renewedAtMs;
+  #waits({ renewedAtMs: returnedAtMs, lapsedAtMs }: Lease, nowMs: number): boolean {
+    const sinceMs = this.#waitsSinceMs ?? returnedAtMs;
     const isFresh = this.#setupDataAtMs > Math.min(sinceMs, nowMs - this.#everyMs);
     if (isFresh || nowMs >= sinceMs + MAX_RENEWAL_WAIT_MS) {
       if (this.#waitsSinceMs !== null) this.#resumedAtMs = nowMs;

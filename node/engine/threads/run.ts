@@ -228,7 +228,7 @@ export class RunLoad {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
     const { segments, assigned, epoch = 0 } = message;
-    this.#resumption?.renew(message.setupDataAtMs!, () => this.#parts.flatMap(({ inFlight }) => inFlight.all()));
+    this.#resumption?.takeResult(message.setupDataAtMs!, () => this.#parts.flatMap(({ inFlight }) => inFlight.all()));
     this.#segments = segments;
     this.#endAtMs = message.endAtMs;
     this.#timed = withStarts(plan, message.starts);

@@ -188,8 +188,11 @@ export function explained(kind: string): string {
 const PROXY =
   "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow. Check the logs of both.";
 
+const DESPITE_RENEWAL =
+  "The target wants credentials. Check that the renewals pass, and that the token lives for twice --renew-every. A VU gets a new token in its next iteration, unless it keeps a copy.";
+
 const BY_STATUS: Readonly<Record<number, string>> = {
-  401: "The target wants credentials. Check the authorization header or cookie. If the token of the setup expires, renew it with --renew-every. A VU gets the new one in its next iteration, unless it keeps a copy.",
+  401: "The target wants credentials. Check the authorization header or cookie. If the token of the setup expires, renew it with --renew-every.",
   403: "The target denies access. Check the user's rights, and whether a firewall blocks the agents.",
   404: "The target does not know this path. Check the URL and the values filled into it with `loadswarm debug`.",
   415: "The target rejects the type of the body. Set the content-type header, or send the body with `json` or `form`.",
@@ -211,6 +214,7 @@ export function hintFor({ kind, status, reason }: Cause, summary?: Summary): str
     typeof part === "string" ? reason.includes(part) : part.test(reason);
   const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
   if (match !== undefined) return match[2];
+  if (kind === "status" && status === 401 && summary?.renewals !== undefined) return DESPITE_RENEWAL;
   if (kind === "status") return BY_STATUS[status] ?? null;
   if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
   const advice = adviceFor(kind);

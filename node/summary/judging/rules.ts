@@ -348,7 +348,7 @@ const DOUBTS: readonly Rule[] = [
     "renewal",
     "A [renewal](plans/setup.md#renewal) failed or timed out.",
     warnings.failedRenewals,
-    "a renewal of the setup failed",
+    "attempts to renew the setup failed",
   ),
   warns(
     "never started",

@@ -18,7 +18,6 @@ const LOST = [
   ],
   [{ cookie: "session=a" }, { cookie: "session=null" }, /lacks cookie/],
   [{ users: [{ token: "a" }, { token: "b" }] }, { users: [{ token: "c" }, {}] }, /lacks users\[\]\.token/],
-  [{ tokens: ["a"] }, { tokens: [] }, /lacks tokens/],
   [{ constructor: "a" }, {}, /lacks constructor/],
   ["a", null, /returned nothing/],
   [{ token: "a" }, "<html>", /another type/],
@@ -30,6 +29,7 @@ for (const [before, after, message] of LOST)
 
 const KEPT = [
   [null, null],
+  [{ pending: ["a"] }, { pending: [] }],
   [undefined, { token: "a" }],
   [{ id: 1, next: null, note: "" }, { id: "2" }],
   [

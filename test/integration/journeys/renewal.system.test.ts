@@ -14,14 +14,16 @@ import { until } from "../../support/until.ts";
 const folder = temporaryFolder();
 const processes = new AgentProcesses();
 
-let requests, laterLogin, url, agents;
+let requests, laterLogin, failsLogin, url, agents;
 const to = (path) => requests.filter((one) => one.path === path);
 const tokens = () => [...new Set(to("/load").map(({ token }) => token))];
 const target = createServer((request, response) => {
   const { pathname: path, searchParams: query } = new URL(request.url, "http://target");
   requests.push({ path, query, token: request.headers.authorization });
   response.setHeader("content-type", "application/json");
-  if (path === "/register") response.statusCode = 409;
+  if (path === "/register") response.statusCode = 404;
+  if (path === "/create" && to(path).length > 1) response.statusCode = 409;
+  if (path === "/login" && failsLogin(to(path).length)) return response.writeHead(503).end("{}");
   if (path === "/login" && to(path).length > 1 && laterLogin !== null) return laterLogin(response);
   response.end(JSON.stringify({ token: `token-${to("/login").length}` }));
 });
@@ -40,6 +42,7 @@ before(async () => {
 beforeEach(() => {
   requests = [];
   laterLogin = null;
+  failsLogin = () => false;
 });
 
 after(async () => {
@@ -54,13 +57,13 @@ function fileOf(name, text) {
 }
 
 /** Runs a long test until the target has seen enough, and then stops it. `meanwhile` runs just before that. */
-async function runUntil(command, hasEnough, meanwhile = () => {}) {
+async function runUntil(command, hasEnough, meanwhile = () => {}, every = "1s") {
   const running = loadswarm(
     ...command,
     "--to",
     agents[0].apiUrl,
     "--renew-every",
-    "1s",
+    every,
     "--json",
     join(folder, "s.json"),
   );
@@ -131,6 +134,27 @@ it("a request that failed in the setup too fails no renewal, and a metric has th
       assert.match(text, /^loadswarm_setup_age_seconds\{.*\} \d/m);
     },
   );
+});
+
+describe("a script's renewal takes a good token", () => {
+  const LOGINS = {
+    "although the user that the setup has created exists": `check(http.post("URL/create"), { created: (one) => one.status === 200 });
+      return response.json();`,
+    "that its second try has got": `return (response.status === 200 ? response : http.post("URL/login")).json();`,
+  };
+  for (const [name, login] of Object.entries(LOGINS))
+    it(name, async () => {
+      if (login.includes("/login")) failsLogin = (count) => count % 2 === 0;
+      const file = fileOf("script.js", scriptOf(login.replace("URL", url)));
+      assert.doesNotMatch(await runUntil(["publish", file], () => tokens().length > 2), /the last error/);
+    });
+
+  it("before the load, if the login of the setup has failed", async () => {
+    failsLogin = (count) => count < 3;
+    const file = fileOf("script.js", scriptOf('return { token: response.json("token") };'));
+    await runUntil(["publish", file], () => tokens().includes("token-3"), undefined, "1h");
+    assert.equal(to("/login").length, 3);
+  });
 });
 
 it("artillery run renews the variables of before, also beside a processor", async () => {

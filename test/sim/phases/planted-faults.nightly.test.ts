@@ -12,8 +12,8 @@ const [RECORD, RESUMPTION] = ["runs/renewal-record.ts", "../engine/threads/resum
 const FAULTS = {
   "an interval counts from the end of a renewal": [
     RECORD,
-    "return beganAtMs + everyMs;",
-    "return result.endedAtMs + everyMs;",
+    ": beganAtMs + everyMs;",
+    ": result.endedAtMs + everyMs;",
     "loginTrialOf",
     /a token of/,
   ],
