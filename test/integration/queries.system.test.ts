@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "nod
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
@@ -85,6 +86,9 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
         agents[pages.findIndex((page) => /^loadswarm_observed_value\{.*query="pods".*\} 2$/m.test(page))]
       );
     });
+    // A killed process is replaced at once. This one first falls silent, as on a lost machine, so that times are missed.
+    observer.kill("SIGSTOP");
+    await sleep(4000);
     observer.kill();
     const survivor = agents.find((agent) => agent !== observer);
     const summary = await until("the run ends", async () => {
