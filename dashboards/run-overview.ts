@@ -249,6 +249,18 @@ const TARGET: Row = {
       },
       { expr: `max(${latest(`loadswarm_observed_memory_bytes{${F}}`)})`, legend: "resident" },
     ),
+    line(
+      {
+        id: 304,
+        title: "Queries",
+        description:
+          "The values of the run's queries to Prometheus, each in its own unit. Click a name to see only that one.",
+        noValue: "The test has no queries",
+        unit: "short",
+        width: 24,
+      },
+      { expr: `max by(query) (${latest(`loadswarm_observed_value{${F}}`)})`, legend: "{{query}}" },
+    ),
   ],
 };
 
