@@ -256,7 +256,7 @@ const TARGET: Row = {
         description:
           "The values of the run's queries to Prometheus, each in its own unit. Click a name to see only that one.",
         noValue: "The test has no queries",
-        unit: "short",
+        unit: "none",
         width: 24,
       },
       { expr: `max by(query) (${latest(`loadswarm_observed_value{${F}}`)})`, legend: "{{query}}" },
