@@ -5,6 +5,7 @@
 // the same moment, or if the earlier one was published during a fault or to an agent that had not joined yet. Two queued
 // runs of one swarm must not overlap even then.
 
+import { ABORT_CHECK_EVERY_MS } from "../../node/core/limits.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
@@ -153,7 +154,10 @@ function namesOverlaps(run: Run, { timeline = [] }: Summary, execution: Executio
       refusers.reasonOf(id, other.drawn.plan) !== "unreadable";
     if (!named.has(other.id)) return sharedMs > OVERLAP_MS && world.agents.some(canName);
     const span = spanOf(other, execution);
-    const areApart = span.fromMs > untilMs + OVERLAP_MS || span.untilMs < startMs - OVERLAP_MS;
+    // A run of fixed iterations counts as active until a monitor has seen its end.
+    const isFixed = other.drawn.plan.scenarios.some(({ executor }) => hasFixedIterations(executor));
+    const endedMs = span.untilMs + (isFixed ? ABORT_CHECK_EVERY_MS : 0);
+    const areApart = span.fromMs > untilMs + OVERLAP_MS || endedMs < startMs - OVERLAP_MS;
     return (isQueued(run) && isQueued(other)) || (areApart && span.fromMs !== Infinity);
   });
   return wrong === undefined ? null : `${wrong.id} is ${named.has(wrong.id) ? "wrongly" : "not"} named`;
