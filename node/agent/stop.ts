@@ -45,11 +45,8 @@ export async function stopRuns(
   if (reply.kind !== "stopped") return null;
   const stopped = [...reply.runs];
   // Runs that were stopped before are checked too, so that a repeated stop does not look like a success.
-  const checked = machine.runs
-    .all()
-    .filter(
-      (run) => (which === "all" || which === run.spec.id) && (stopped.includes(run.spec.id) || isEnding(run, nowMs)),
-    );
+  const named = machine.runs.all().filter((run) => which === "all" || which === run.spec.id);
+  const checked = named.filter((run) => stopped.includes(run.spec.id) || isEnding(run, nowMs));
   const check = async (record: RunRecord): Promise<void> => {
     const run = record.spec.id;
     const gather = (): Promise<Reply> => shell.request({ kind: "summarise", run, tablesAtMs: Infinity });
@@ -58,7 +55,11 @@ export async function stopRuns(
     // A slow query returns after the interruption, and the summary has then found the stop by itself.
     const wasUnderWay =
       hasLoad(gathered) || (record.control.stopReason === null && gathered.summary.state === "stopped");
-    if (!stopped.includes(run) && !wasUnderWay) return;
+    if (!stopped.includes(run) && !wasUnderWay) {
+      const mayHold = record.spec.plan.onMinority === "hold" && record.control.stopAtMs !== null;
+      if (mayHold) for (const id of gathered.silent) unreached.add(id);
+      return;
+    }
     if (reply.draining?.includes(run)) {
       await shell.request({ kind: "stop", run, ...options, hadIterations: true });
       stopped.push(run);
@@ -72,20 +73,22 @@ export async function stopRuns(
     const older = members.filter(({ member }) => machine.levelOf(member.id) < PROTOCOL_LEVEL);
     const needsProof = older.length > 0 && options.isGraceful !== true && unreached.size === 0;
     if (needsProof && !(await endsInTime(confirmed, gather))) for (const { member } of older) unreached.add(member.id);
-    for (const id of lostSenders(record, machine, nowMs)) unreached.add(id);
   };
   await Promise.all(checked.map(check));
+  // A run that has long ended here may go on at an agent that is cut off.
+  for (const record of named) for (const id of lostSenders(record, machine, nowMs)) unreached.add(id);
   const nameOf = (id: MemberId): string => names.get(id) || machine.members.get(id)?.name || id;
   return { stopped, unreached: [...unreached].map(nameOf), outdated: [] };
 }
 
 async function endsInTime(first: Reply, gather: () => Promise<Reply>): Promise<boolean> {
   const untilMs = performance.now() + OLDER_END_MS;
-  for (let reply = first; reply.kind === "summary" && hasLoad(reply); reply = await gather()) {
+  for (let reply = first; reply.kind === "summary"; reply = await gather()) {
+    if (!hasLoad(reply)) return true;
     if (performance.now() >= untilMs) return false;
     await sleep(POLL_MS);
   }
-  return true;
+  return false;
 }
 
 function hasLoad({ summary }: Extract<Reply, { kind: "summary" }>): boolean {

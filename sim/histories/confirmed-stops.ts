@@ -43,7 +43,7 @@ export class ConfirmedStops {
     const known = unstoppedRuns(machine.runs, order, order.atMs);
     const hasQuorum = machine.hasQuorum();
     this.#stop(asked, "all");
-    const mayHold = known.some((run) => lostSenders(machine.runs.get(run)!, machine, order.atMs).length > 0);
+    const mayHold = machine.runs.all().some((run) => lostSenders(run, machine, order.atMs).length > 0);
     if (!hasQuorum || mayHold || asked.isStalled) return;
     let awaited = senders.length + known.length;
     const confirm = (): void => {

@@ -74,8 +74,6 @@ function staysStopped(run: Run, _: unknown, { arrivals, stops, disturbances }: E
   const broken = stops.find(({ orderedMs, confirmedMs, lineage, members }) => {
     // Histories publish without asking for a quorum. A real agent that is cut off would have refused the plan.
     if (wasCut && !members.includes(record.spec.author)) return false;
-    // An agent that holds its load while it is cut off is no longer a member, and only the first stop names it.
-    if (record.spec.plan.onMinority === "hold" && run.stopsMs.some((atMs) => atMs < orderedMs)) return false;
     return publishedMs + IN_FLIGHT_MS < orderedMs && run.lineages.has(lineage) && lastMs > confirmedMs + IN_FLIGHT_MS;
   });
   return broken === undefined ? null : `confirmed at ${broken.confirmedMs} ms, but a request came at ${lastMs} ms`;

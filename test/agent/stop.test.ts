@@ -19,7 +19,8 @@ async function stop({ which = "r", options = {}, reply, gathers = [], control, o
   const machine = {
     members: membersOf(
       ...view,
-      member("lost", { state: "lost", untilMs: NOW + 1000 }),
+      member("lost", { state: "lost", untilMs: swarm.lostAtMs ?? NOW + 1000 }),
+      ...(swarm.successors ?? []),
       member("left", { state: "left", untilMs: NOW + 1000 }),
       member("lost-before", { state: "lost", untilMs: NOW - 1000 }),
     ),
@@ -42,13 +43,15 @@ async function stop({ which = "r", options = {}, reply, gathers = [], control, o
     }
     return { kind: "stopped", runs: ["r"], ...reply };
   };
-  return { result: await stopRuns({ machine, request }, which, options, STOP_MS), stops };
+  return { result: await stopRuns({ machine, request }, which, options, swarm.nowMs ?? STOP_MS), stops };
 }
 
 const SILENT = { silent: ["b"] };
 const OLDER = { askedAtMs: STOP_MS - 1 };
 const REPEATED = { reply: { runs: [] }, control: { stopAtMs: STOP_MS - 1000, stopReason: "stopped" } };
 const ENDED = { ...SILENT, summary: { state: "stopped" } };
+const LONG_STOPPED = { ...REPEATED, which: "all", control: { stopAtMs: NOW + 500, stopReason: "stopped" } };
+const HELD = { ...LONG_STOPPED, onMinority: "hold" };
 
 for (const [name, swarm, unreached] of [
   ["nobody if all have responded", {}, []],
@@ -70,6 +73,22 @@ for (const [name, swarm, unreached] of [
   ["a lost member whose lease may last", { leaseholder: "lost" }, ["lost"]],
   ["a silent member again when it is repeated", { ...REPEATED, gathers: [SILENT] }, ["B"]],
   ["nobody when it is repeated after the end", { ...REPEATED, gathers: [ENDED] }, []],
+  [
+    "a silent member of a run that holds when it is repeated after the end",
+    { ...REPEATED, onMinority: "hold", gathers: [ENDED] },
+    ["B", "lost"],
+  ],
+  ["a lost member of a run that holds, long after the first stop", HELD, ["lost"]],
+  ["a lease that may last, long after the first stop", { ...LONG_STOPPED, leaseholder: "lost" }, ["lost"]],
+  ["no lost member whose lease has ended", LONG_STOPPED, []],
+  ["no lost member after the planned end of a run that holds", { ...HELD, nowMs: NOW + 12_000 }, []],
+  ["no member that was lost long after it got the stop", { ...HELD, lostAtMs: NOW + 100_000 }, []],
+  [
+    "no lost member that has been restarted",
+    { ...HELD, successors: [member("next", { predecessors: [{ id: "lost", signature: "" }] })] },
+    [],
+  ],
+  ["an older member if no summary proves the end", { older: "b", gathers: [{}, { kind: "unknownRun" }] }, ["B"]],
   ["nobody for the sake of another run", { ...REPEATED, which: "other", gathers: [SILENT] }, []],
   ["the members beyond a partition, even if it stops nothing", { ...REPEATED, isMinority: true, unheard: "b" }, ["B"]],
   ["no suspected member that has responded", { unheard: "b" }, []],

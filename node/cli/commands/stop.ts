@@ -14,7 +14,9 @@ import type { Invocation } from "../invocation.ts";
 
 const UNREACHED_HINT =
   "An agent that is cut off from the majority stops by itself within 10 s, unless the plan has `onMinority: hold`. " +
-  "Repeat the command, also with those agents in --to, or end them.";
+  "Repeat the command, also with those agents in --to, or end them. " +
+  "If you know that they are dead, nothing is sending and you can ignore this. With `hold`, they are named until the " +
+  "run's planned end, or until they are restarted on the same port and with the same --state-dir.";
 
 export async function command({ values, positionals, io }: Invocation<"stop">): Promise<number> {
   const [run] = positionals;

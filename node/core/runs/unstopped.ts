@@ -2,7 +2,7 @@
 
 import { MAX_CLOCK_UNCERTAINTY_MS } from "../limits.ts";
 import type { MemberId, MemberRecord, RunId, RunRecord } from "../records.ts";
-import { isActive, isDraining } from "./run-record.ts";
+import { isActive, isDraining, isEnding } from "./run-record.ts";
 import type { Runs } from "./runs.ts";
 
 export interface StopOrder {
@@ -25,17 +25,31 @@ export function unstoppedRuns(runs: Runs, { atMs, isGraceful }: StopOrder, nowMs
 }
 
 interface Swarm {
-  readonly members: { during(fromMs: number, untilMs: number): readonly MemberRecord[] };
+  readonly members: {
+    during(fromMs: number, untilMs: number): readonly MemberRecord[];
+    isReplaced(id: MemberId): boolean;
+  };
   mayHaveLease(id: MemberId): boolean;
 }
 
 /**
- * Returns the agents that the swarm has given up, but that go on sending if they are only cut off. They do so until their
- * lease ends, and with `onMinority: hold` for the whole run.
+ * An agent that stays a member for this long after a stop has received it. With a lower value, the swarm might not yet
+ * have removed one that was cut off. With a higher one, more agents that crash later would be named for no reason.
  */
-export function lostSenders({ spec, control }: RunRecord, swarm: Swarm, nowMs: number): MemberId[] {
+const STOP_HEARD_MS = 60_000;
+
+/**
+ * Returns the agents that the swarm has given up, but that go on sending if they are only cut off. They do so until their
+ * lease ends, and with `onMinority: hold` until the run's planned end, because they know nothing of its stop.
+ */
+export function lostSenders(run: RunRecord, swarm: Swarm, nowMs: number): MemberId[] {
+  const { spec, control } = run;
+  if (!isEnding({ spec, control: { ...control, stopAtMs: null } }, nowMs)) return [];
+  const stopAtMs = control.stopAtMs ?? nowMs;
+  const mayHold = ({ id, untilMs }: MemberRecord): boolean =>
+    spec.plan.onMinority === "hold" && untilMs < stopAtMs + STOP_HEARD_MS && !swarm.members.isReplaced(id);
   return swarm.members
-    .during(control.startAtMs ?? nowMs, nowMs)
-    .filter(({ id, state }) => state === "lost" && (spec.plan.onMinority === "hold" || swarm.mayHaveLease(id)))
+    .during(control.startAtMs ?? stopAtMs, stopAtMs)
+    .filter((member) => member.state === "lost" && (mayHold(member) || swarm.mayHaveLease(member.id)))
     .map(({ id }) => id);
 }
