@@ -13,6 +13,8 @@ import { idAtStart, type PlanAtStart, stopIfActive, wasStopped } from "./stop-at
 
 /** The agent checks at this interval whether enough agents have joined. The interval adds to the run's start delay. */
 const POLL_MS = 500;
+/** The first member has this long to publish the plan before the others warn. With less, a slow start would cause warnings. */
+const FIRST_MEMBER_MS = 10_000;
 
 /**
  * Throws CONFIG_INVALID unless the plan requires at least two agents. Otherwise an agent that restarts during a run
@@ -39,19 +41,38 @@ export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "commands" | "results" | "log">,
   own: PlanAtStart,
   signal: AbortSignal,
+  firstMemberMs = FIRST_MEMBER_MS,
 ): Promise<string | null> {
   if (await wasStopped(agent, own)) return keepStopped(agent, own, signal);
   const { plan, document } = own;
   const { level } = requiredLevel(plan);
   const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
   let hasNamedZones = false;
+  let warnAtMs: number | undefined;
+  // This agent does not publish in the first member's place, because members with another plan may refuse this one, or
+  // still be running the test that it replaces.
+  const awaitFirst = ({ id, name }: { id: string; name: string }): void => {
+    warnAtMs ??= performance.now() + firstMemberMs;
+    if (performance.now() < warnAtMs) return;
+    warnAtMs = Infinity;
+    const ownRun = idAtStart(own);
+    if (agent.results.runs().some(({ run }) => run === ownRun)) return;
+    agent.log.warn(
+      `the plan given with --publish has no run in this swarm, because only the first member, ${name || id}, publishes it; ` +
+        "give every agent the same --publish, or start the test with `loadswarm run --to`",
+    );
+  };
   const shouldPublish = () => {
     const members = agent.members();
     // Skip agents that are too old for the plan: they cannot have been started with it, so they will not publish it.
     const first = members.find((member) => !isTooOld(member));
-    if (members.length < plan.start.minAgents || first?.id !== agent.member) return false;
+    if (members.length < plan.start.minAgents || first === undefined) return false;
     const zones = members.map(({ zone }) => zone);
     const missing = missingZones(plan, zones);
+    if (first.id !== agent.member) {
+      if (missing.length === 0) awaitFirst(first);
+      return false;
+    }
     if (missing.length > 0 && !hasNamedZones)
       agent.log.warn(`the plan given with --publish waits while ${missingZonesText(missing, zones)}`);
     hasNamedZones ||= missing.length > 0;

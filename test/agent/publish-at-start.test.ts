@@ -97,6 +97,21 @@ describe("a plan given with --publish", () => {
     }
   });
 
+  for (const hasRun of [false, true])
+    it(`causes ${hasRun ? "no" : "one"} warning if the first member has ${hasRun ? "" : "not "}published it`, async () => {
+      const { agent } = agentThatSees([
+        ["her", "me"],
+        ["her", "me"],
+        ["me", "you"],
+      ]);
+      const warnings = [];
+      agent.log.warn = (text) => warnings.push(text);
+      agent.runs = () => (hasRun ? [{ run: idAtStart(planOf(2)) }] : []);
+      await publishAtStart(agent, planOf(2), new AbortController().signal, 0);
+      assert.equal(warnings.length, hasRun ? 0 : 1);
+      if (!hasRun) assert.match(warnings[0], /has no run in this swarm, because only the first member, her, publishes/);
+    });
+
   it("is published by the next member if the first one leaves", async () => {
     const { agent, published } = agentThatSees([
       ["her", "me", "you"],
