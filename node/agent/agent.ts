@@ -180,6 +180,7 @@ export class Agent {
       results: this.results,
       log: this.log,
       support: () => this.support(),
+      ceilings: async () => (this.members().length > 1 ? (await this.checks.ofSwarm()).ceilings : config.ceilings),
     });
   }
 

@@ -11,7 +11,7 @@ import type { TargetGuard } from "../net/guard.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
-import { plannedExcesses } from "../plan/schedule/ceilings.ts";
+import { type Ceiling, plannedExcesses } from "../plan/schedule/ceilings.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
@@ -94,6 +94,8 @@ export interface CommandsOptions {
   readonly results: Results;
   readonly log: Logger;
   support(): Promise<RunSupport>;
+  /** Resolves to the lowest ceilings of the members that respond. Any other member aborts a run that passes its own. */
+  ceilings(): Promise<readonly Ceiling[]>;
 }
 
 export class Commands {
@@ -125,8 +127,11 @@ export class Commands {
     const { config, guard, operators } = this.#options;
     const parsed = await readPlan(text);
     if (!parsed.ok) return parsed;
-    const refused = await refusedTargets(parsed.plan, origins, guard, config.zone);
-    const excesses = plannedExcesses(parsed.plan, config.ceilings).map(overCeiling);
+    const [refused, ceilings] = await Promise.all([
+      refusedTargets(parsed.plan, origins, guard, config.zone),
+      this.#options.ceilings(),
+    ]);
+    const excesses = plannedExcesses(parsed.plan, ceilings).map(overCeiling);
     const faults = [...notRunnable(parsed.plan), ...refused, ...excesses];
     if (faults.length > 0) return { ok: false, faults };
     const { level, features } = requiredLevel(parsed.plan);
