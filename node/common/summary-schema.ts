@@ -537,7 +537,9 @@ export const SUMMARY = v.object({
   abort: optional(
     v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string(), exception: flag, ceiling: flag }),
   ),
-  /** These agents were not ready for all or part of the run, and sent no load in that time. At most ten are listed. */
+  /** The lowest `--allow-rate` of the agents, and one agent that has it. It is present only if the plan does not fix the rate. */
+  rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
+  /** These agents refused the run or were not ready, for all or part of it, and sent no load in that time. At most ten are listed. */
   unready: optional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
   markedFailed: optional(v.object({ reason: v.string() })),

@@ -213,7 +213,7 @@ export class TargetGuard {
         "blocked",
         NEVER_A_TARGET,
         "NEVER_A_TARGET",
-        `${host} is ${address}, which is never a target`,
+        `${addressText(host, address)}, which is never a target`,
       );
     }
     if (isIn(this.#allowed, address) || this.listsName(host)) return null;
@@ -221,9 +221,13 @@ export class TargetGuard {
       "blocked",
       NOT_ALLOWED,
       "NOT_ALLOWED",
-      `${host} is ${address}, which this agent does not allow`,
+      `${addressText(host, address)}, which this agent does not allow`,
     );
   }
+}
+
+function addressText(host: string, address: string): string {
+  return host === address || host === `[${address}]` ? `${host} is an address` : `${host} is ${address}`;
 }
 
 /** Rewrites a guard's refusal to name the proxy. Otherwise the user would be told to allow the target. */

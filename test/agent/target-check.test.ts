@@ -15,7 +15,7 @@ const proxy = "http://allowed.test:3128";
 const OTHER = /^other\.test is 127\.0\.0\.2, which this agent does not allow; .*--allow-target/;
 
 for (const [name, plan, message] of [
-  ["an address", { targets: ["http://127.0.0.2"] }, /^127\.0\.0\.2 is .* does not allow/],
+  ["an address", { targets: ["http://127.0.0.2"] }, /^127\.0\.0\.2 is an address, which this agent does not allow/],
   ["a name, once for all its ports", { targets: ["http://other.test", "mqtt://other.test:1883"] }, OTHER],
   ["the name of a script's proxy", { targets: [], proxy: "http://other.test:3128" }, OTHER],
   ["the name that is observed", { targets: [], observe: { url: "http://other.test/metrics" } }, OTHER],

@@ -363,7 +363,7 @@ test("scale prints the new rate and when it takes effect", async (t) => {
   assert.equal((await scale()).out, "r1: 2 x the rate of its plan, starting at 2026-01-01T00:00:01.000Z\n");
   assert.deepEqual(JSON.parse((await scale("--json")).out), { run: "r1", from: "2026-01-01T00:00:01.000Z", factor: 2 });
   agent.override = { status: 200, body: { factor: 2, from: null } };
-  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, once enough agents have joined\n");
+  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, from its start, which it is still waiting for\n");
   agent.override = { status: 200, body: {} };
   assert.equal((await scale()).code, 112);
 });

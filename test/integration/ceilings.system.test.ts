@@ -114,6 +114,18 @@ describe("a run that is certain to pass a ceiling sends nothing", () => {
     });
 });
 
+it("an agent without the ceiling refuses a detached run above it", async () => {
+  const { code, text } = await run(lax, "detached.yaml", plan("detached", atRate(21)), "--detach");
+  assert.deepEqual([code, text.includes(`21 ${RATE}`)], [104, true], text);
+});
+
+it("a run that ends before its rate is judged warns that it has passed the ceiling", async () => {
+  const scenario = { executor: "shared-iterations", vus: 2, iterations: 90 };
+  const { text } = await run(lax, "short.yaml", plan("short", scenario));
+  assert.equal(hits("short").length, 90);
+  assert.match(text, new RegExp(`the run reached [\\d.]+ ${RATE}`));
+});
+
 describe("load that is not known beforehand", { concurrency: 3 }, () => {
   const loops = (name) => jmx(group({ threads: 4, loops: 100_000 }, http(origin, `/${name}`), timer(20)));
   for (const [name, ending, contentOf, expected, needs = {}] of [

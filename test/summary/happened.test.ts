@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verdictOf } from "../../node/summary/judging/verdict.ts";
+import { periodBrief } from "../../node/summary/periods.ts";
+import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";
@@ -122,4 +124,11 @@ test("every report gives the time of the successful requests once some have fail
     });
   for (const report of reportsOf(summaryWith(9))) assert.match(report, /successful[^]*1\.23s/i);
   for (const report of reportsOf(summaryWith(0))) assert.doesNotMatch(report, /successful/i);
+});
+
+test("an overlap names the other run and its owner, even if the headline does too", () => {
+  const overlap = { kind: "overlap", side: "other_run", atSeconds: 0, seconds: 4, names: ["shop-1"], owner: "ann" };
+  const summary = fullSummary({ timeline: [overlap] });
+  const [{ text }] = selectHappenings(summary, periodBrief(overlap, summary)).shown;
+  assert.match(text, /run shop-1 of ann/);
 });

@@ -55,7 +55,7 @@ const CASES = [
     "an agent that was not ready",
     { unready: [{ agent: "pod-7", reason: "no secret" }] },
     0,
-    /agent pod-7 sent no load for a time: no secret/,
+    /agent pod-7 had no share of the load for all or part of the run: no secret/,
   ],
   ["failed scrapes", { observed: { scrapes: 9, failed: 2, error: "status 404" } }, 0, /2 of 9 scrapes .* status 404/],
   [

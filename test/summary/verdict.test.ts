@@ -94,7 +94,7 @@ const CASES = [
   [
     healthy({ thresholds: [HELD], unready: ["a", "b"].map((agent) => ({ agent, reason: "no files" })) }),
     0,
-    "PASSED: 1 threshold held; 2 agents sent no load for a time",
+    "PASSED: 1 threshold held; the run left out 2 agents",
   ],
   [healthy({ unsentVariables: ["TOKEN"] }), 0, "PASSED: 2 thresholds held; TOKEN did not reach the test"],
   [
@@ -104,6 +104,11 @@ const CASES = [
   ],
   [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
   [saturatedFor(6), 0, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
+  [
+    healthy({ rateCeiling: { limit: 0.01, agent: "a" } }),
+    0,
+    "PASSED: 2 thresholds held; the rate was above --allow-rate",
+  ],
   [healthy({ state: "stopped" }), 105, "INCOMPLETE: the run was stopped after 2m30s"],
   [
     healthy({ state: "aborted", abort: { cause: "setup", reason: "401" } }),

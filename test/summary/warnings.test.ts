@@ -176,3 +176,8 @@ test("numbers that a script never got are a warning, although the rate was met",
   assert.deepEqual([exitCode(summary), isGreen(summary), claimsRate(summary)], [0, false, true]);
   assert.match(warningsOf(summary).at(-1).text, /skipped up to 30 values of iterationInTest/);
 });
+
+test("a run that was stopped while it waited has no length", () => {
+  const summary = passing({ state: "stopped", startedAt: null, durationSeconds: 0 });
+  assert.match(summaryText(summary, { mode: "full" }), /^INCOMPLETE: the run was stopped before it started$/m);
+});

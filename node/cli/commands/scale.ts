@@ -31,7 +31,7 @@ export async function command({ values, positionals, io }: Invocation<"scale">):
     const from =
       typeof response["from"] === "string"
         ? `starting at ${printable(response["from"])}`
-        : "once enough agents have joined";
+        : "from its start, which it is still waiting for";
     const levels = {
       factor: `${factor} x the rate of its plan`,
       vus: `${values.vus} VUs${spawnRate === null ? "" : `, at ${spawnRate} per second`}`,

@@ -143,7 +143,9 @@ export function admitted(
 ): Summary[] {
   for (const [i, one] of all.entries()) checkHasMeasured(names[i]!, one);
   if (!problems.includes(null)) {
-    const hint = "Give a run that had the load of this test and a generator with spare capacity.";
+    const hint = all[0]?.timeline?.some(({ sameTarget }) => sameTarget)
+      ? "Give a run that had the load of this test and the target to itself. With --queue, a run waits for earlier ones."
+      : "Give a run that had the load of this test and a generator with spare capacity.";
     throw usageError(`no baseline can be compared with this test: ${names[0]} ${problems[0]}`, hint);
   }
   // Remove duplicates, because a run that counted twice would make the variation between runs look smaller.

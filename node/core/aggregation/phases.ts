@@ -2,6 +2,7 @@
 
 import { MAX_REFUSALS, type Unready } from "../../metrics/results.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { hasUnknownRate } from "../../plan/schedule/ceilings.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
@@ -14,7 +15,10 @@ import { canRun, levelOf } from "../view/levels.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
-type Phases = Pick<Summary, "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready">;
+type Phases = Pick<
+  Summary,
+  "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "rateCeiling"
+>;
 
 /** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown has ended. */
 export function phasesOf(
@@ -27,7 +31,12 @@ export function phasesOf(
   const { startAtMs, lineage, setup, teardown, abort } = run.control;
   const nameOf = (id: MemberId): string => members.nameOf(id);
   const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
-  const ofAnyRun = { ...(abort && { abort }), ...(unready.length > 0 && { unready }) };
+  const rate = run.control.ceilings?.find(({ kind }) => kind === "rate");
+  const ofAnyRun = {
+    ...(abort && { abort }),
+    ...(unready.length > 0 && { unready }),
+    ...(rate && hasUnknownRate(run.spec.plan) && { rateCeiling: { limit: rate.limit, agent: rate.agent } }),
+  };
   if (!needsPreparation(run.spec)) return { state: loadState, ...ofAnyRun };
   const isLoadOver = hasEnded(loadState);
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);

@@ -10,6 +10,7 @@ import {
   hasUnknownRate,
   lowestOf,
   plannedExcesses,
+  RATE_TOLERANCE,
 } from "../../plan/schedule/ceilings.ts";
 import { NEVER } from "../limits.ts";
 import type { RunControl, RunId, RunRecord } from "../records.ts";
@@ -22,8 +23,6 @@ import type { Summary } from "../summary-type.ts";
 export const CEILINGS_LEVEL = 9;
 /** A measured rate is the mean of this many seconds. With fewer, VUs that start together would stop a slow run. */
 const RATE_SECONDS = 5;
-/** A measured rate may be this much above the ceiling. With less, late starts would stop a run that is just at it. */
-const RATE_TOLERANCE = 1.05;
 /** The VUs must be too many for this many seconds. In a single one, VUs that move between agents may count twice. */
 const VUS_SECONDS = 2;
 

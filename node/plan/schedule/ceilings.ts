@@ -11,6 +11,9 @@ import { earliestEndMs } from "./sequence.ts";
 export const CEILING_KINDS = ["rate", "vus", "duration"] as const;
 export type CeilingKind = (typeof CEILING_KINDS)[number];
 
+/** A measured rate may be this much above the ceiling. With less, late starts would stop a run that is just at it. */
+export const RATE_TOLERANCE = 1.05;
+
 /** Bounds one run in the whole swarm. `limit` is in iterations per second, in VUs or in milliseconds. */
 export interface Ceiling {
   readonly kind: CeilingKind;

@@ -166,7 +166,10 @@ const OF_EXIT_CODES: readonly Rule[] = [
     topic: "stopped",
     when: "A person stopped the run. A run with the duration `forever` is `finished` then, and is judged like any other.",
     ...decides(EXIT.stoppedByPerson, "stopped"),
-    find: (one) => (one.state === "stopped" ? [`the run was stopped after ${after(one)}`] : []),
+    find: (one) =>
+      one.state === "stopped"
+        ? [`the run was stopped ${one.startedAt === null ? "before it started" : `after ${after(one)}`}`]
+        : [],
     clause: "the run was stopped",
   },
   missingLoad("teardown", "The teardown never began, after agents and load were lost."),
@@ -381,10 +384,16 @@ const DOUBTS: readonly Rule[] = [
     "iteration numbers were skipped",
   ),
   warns(
-    "not ready",
-    "Agents sent no load for a time.",
+    "above a ceiling",
+    "A short run passed `--allow-rate`.",
+    warnings.rateAboveCeiling,
+    "the rate was above --allow-rate",
+  ),
+  warns(
+    "left out",
+    "Agents refused the run, or were not ready.",
     warnings.unreadyAgents,
-    ({ unready }) => `${listedAgentsText(unready!)} sent no load for a time`,
+    ({ unready }) => `the run left out ${listedAgentsText(unready!)}`,
   ),
   warns(
     "results missing",

@@ -42,7 +42,8 @@ export function selectHappenings(summary: Summary, headline: string, limit = Inf
 /** The period that the headline names keeps its place in the list, but its sentence is not repeated. */
 function textOf(period: Period, summary: Summary, headline: string): string {
   const [brief, text] = [periodBrief(period, summary), periodText(period, summary)];
-  if (!headline.includes(brief)) return text;
+  // The label of an overlap would not say which run it was with.
+  if (period.kind === "overlap" || !headline.includes(brief)) return text;
   const [from, to] = [period.atSeconds, period.atSeconds + period.seconds].map((at) => duration(1000 * Math.round(at)));
   return `${periodLabel(period)} from ${from} to ${to}${text.slice(brief.length)}`;
 }

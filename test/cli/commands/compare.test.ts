@@ -149,6 +149,17 @@ test("compare admits the runs that --baseline admits, and exits as that run woul
   const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
   for (const [runs, code, last] of [
     [[{ ...run(), state: "stopped" }, run({ level: 5 })], 104, /no baseline can be compared .* did not finish/],
+    [
+      [
+        {
+          ...run(),
+          timeline: [{ kind: "overlap", side: "other_run", atSeconds: 0, seconds: 4, names: ["b"], sameTarget: true }],
+        },
+        run(),
+      ],
+      104,
+      /shared its target with run b\n.*the target to itself/,
+    ],
     [[run({ rate: 7 }), run({ rate: 7 }), run()], 104, /no baseline can be compared .* had a different load/],
     [[run(), { ...run({ level: 5 }), state: "stopped" }, run({ level: 5 })], 99, /^FAILED: .*worse/m],
     [[run(), { ...run(), state: "stopped" }], 105, /^INCOMPLETE: the run was stopped/m],
