@@ -48,20 +48,7 @@ export async function publishAtStart(
   const { level } = requiredLevel(plan);
   const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
   let hasNamedZones = false;
-  let warnAtMs: number | undefined;
-  // This agent does not publish in the first member's place, because members with another plan may refuse this one, or
-  // still be running the test that it replaces.
-  const awaitFirst = ({ id, name }: { id: string; name: string }): void => {
-    warnAtMs ??= performance.now() + firstMemberMs;
-    if (performance.now() < warnAtMs) return;
-    warnAtMs = Infinity;
-    const ownRun = idAtStart(own);
-    if (agent.results.runs().some(({ run }) => run === ownRun)) return;
-    agent.log.warn(
-      `the plan given with --publish has no run in this swarm, because only the first member, ${name || id}, publishes it; ` +
-        "give every agent the same --publish, or start the test with `loadswarm run --to`",
-    );
-  };
+  const awaitFirst = warnerOfNoRun(agent, own, firstMemberMs);
   const shouldPublish = () => {
     const members = agent.members();
     // Skip agents that are too old for the plan: they cannot have been started with it, so they will not publish it.
@@ -112,6 +99,29 @@ export async function publishAtStart(
   // A stop may have come while the plan was being published.
   if (agent.commands.stopOfOwnPlan) await stopIfActive(agent, run, agent.commands.stopOfOwnPlan);
   return run;
+}
+
+/**
+ * Returns a function that warns once if the first member has not published the plan in time. This agent does not do so in
+ * its place, because members with another plan may refuse this one, or still be running the test that it replaces.
+ */
+function warnerOfNoRun(
+  agent: Pick<Agent, "results" | "log">,
+  own: PlanAtStart,
+  firstMemberMs: number,
+): (first: { id: string; name: string }) => void {
+  let warnAtMs: number | undefined;
+  return ({ id, name }) => {
+    warnAtMs ??= performance.now() + firstMemberMs;
+    if (performance.now() < warnAtMs) return;
+    warnAtMs = Infinity;
+    const ownRun = idAtStart(own);
+    if (agent.results.runs().some(({ run }) => run === ownRun)) return;
+    agent.log.warn(
+      `the plan given with --publish has no run in this swarm, because only the first member, ${name || id}, publishes it; ` +
+        "give every agent the same --publish, or start the test with `loadswarm run --to`",
+    );
+  };
 }
 
 /** Stops the run if a member publishes it that has not seen the stop. */
