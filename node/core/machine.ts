@@ -23,11 +23,11 @@ import { WeightController } from "./control/weight-controller.ts";
 import { WindowMonitor } from "./control/window-monitor.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
-import type { Frame, Question } from "./frame.ts";
+import type { Frame, Question, PeerStatus } from "./frame.ts";
 import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
-import { TimeSync } from "./gossip/time-sync.ts";
+import { MAX_CLOCK_OFFSET_MS, TimeSync } from "./gossip/time-sync.ts";
 import { WallClocks } from "./gossip/wall-clocks.ts";
 import {
   DISSOLVE_MS,
@@ -77,6 +77,8 @@ export class SwarmMachine {
   readonly #abortMonitor: AbortMonitor;
   readonly #ceilings: Ceilings;
   readonly #wallClocks: WallClocks;
+  /** The swarm that this agent last founded to correct the time of other members. */
+  #correction: LineageId | null = null;
   readonly #windows: WindowMonitor;
   readonly #results: Results;
   readonly #overlaps: Overlaps;
@@ -460,6 +462,8 @@ export class SwarmMachine {
    * precedence, the agent first switches to that swarm and its time.
    */
   #originOf(peer: Peer, frame: Frame, localMs: number): Origin {
+    // This comes first, because the frame may ask for our state, with which the peer would join our swarm.
+    if (frame.peerStatus !== undefined) this.#giveWayTo(frame.peerStatus, localMs);
     if (this.#gossip.received(peer, frame, localMs) === "ownLineage") return "ownLineage";
     const { peerStatus } = frame;
     if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return "elsewhere";
@@ -471,6 +475,19 @@ export class SwarmMachine {
     this.#enterLineage(peerStatus.sentAtMs, localMs);
     if (isNonMember) this.#assignments.sendRuns(peer.id);
     return this.#gossip.received(peer, frame, localMs);
+  }
+
+  /**
+   * Keeps a newcomer whose clock is behind from drawing a whole swarm back to its time. The newcomer founds its swarm
+   * again with the peer's time, so that it is the younger one. The order of swarms, on which all agents must agree, thus
+   * needs no exception. A correction is meant to come first, even if it steps back.
+   */
+  #giveWayTo(peer: PeerStatus, localMs: number): void {
+    const isBehind = peer.sentAtMs - this.#nowMs > MAX_CLOCK_OFFSET_MS;
+    if (!isBehind || !this.#membership.seemsOlderThan(peer, this.#nowMs)) return;
+    if (this.#membership.agreement.lineage.id === this.#correction || peer.rank === 2 || this.#activity() === 2) return;
+    this.#membership.foundAnew(peer.sentAtMs, Math.max(peer.bornMs + 1, peer.sentAtMs));
+    this.#enterLineage(peer.sentAtMs, localMs);
   }
 
   /** Takes the time of the swarm that this agent has just switched to or founded. */
@@ -493,11 +510,15 @@ export class SwarmMachine {
     if (reading?.member !== this.self || this.#membership.own().state !== "alive") return;
     const { agreement } = this.#membership;
     const rightMs = this.#nowMs + reading.offsetMs;
-    // A run that has not ended by the earlier of the two times would seem active again after a step back.
+    // A run that has not ended by the earlier of the two times would seem active again after a step back. The runs of
+    // other swarms are not dated by this one's time, so only the right time counts for them.
     const earlierMs = Math.min(this.#nowMs, rightMs);
-    const isBusy = this.runs.hasWork(earlierMs) || this.runs.all().some((run) => earlierMs < closedAtMs(run));
+    const isOpen = (run: RunRecord) =>
+      ((run.control.lineage ?? agreement.lineage.id) === agreement.lineage.id ? earlierMs : rightMs) < closedAtMs(run);
+    const isBusy = this.runs.hasWork(earlierMs) || this.runs.all().some(isOpen);
     if (isBusy || this.#quorumGate.nextLocalMs() !== NEVER || !agreement.hasQuorum(this.#nowMs)) return;
     this.#membership.foundAnew(rightMs, Math.min(agreement.lineage.bornMs - 1, rightMs));
+    if (agreement.view.size > 1) this.#correction = this.#membership.agreement.lineage.id;
     this.#enterLineage(rightMs, localMs);
   }
 

@@ -10,8 +10,6 @@
 // - Only a few neighbours replicate a crashed agent's report. If they crash too, however much later, its results are
 // lost. With two agents, or in a small partition, there may be only one replica (1 of 8,000 histories: crash 911793).
 // - An agent whose host clock was paused may keep a wrong swarm time, and a second then holds more than the rate.
-// - An idle swarm follows a newcomer whose clock is minutes behind, because that seems to be the older swarm. Its runs
-// then seem unfinished until the new time has caught up, so their summaries are not checked.
 
 import type { RunId, RunRecord } from "../../node/core/records.ts";
 import { needsPreparation } from "../../node/core/runs/phase-record.ts";
@@ -23,7 +21,7 @@ import { sequenceMetric } from "../agent/recorded.ts";
 import { differenceFromRecorded } from "../checks/recorded-results.ts";
 import { REFUSAL_CHECKS, refusersOf } from "./refusal-checks.ts";
 import type { Execution, Run } from "./run.ts";
-import { cannotRun, hasLostItsClock, isLostWithItsSwarm, TURN_CHECKS } from "./turns.ts";
+import { cannotRun, isLostWithItsSwarm, TURN_CHECKS } from "./turns.ts";
 
 export interface Finding {
   /** The name of the violated guarantee, which is usually a key of `SWARM_CHECKS` or `RUN_CHECKS`. */
@@ -95,8 +93,6 @@ const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution
   ...REFUSAL_CHECKS,
 };
 
-const OF_SUMMARY = new Set(["same summary", "begins", "reports"]);
-
 export function checkHistory(execution: Execution): Finding[] {
   const findings: Finding[] = [];
   const find = (guarantee: string, verdict: Verdict, run?: RunId): void => {
@@ -108,8 +104,7 @@ export function checkHistory(execution: Execution): Finding[] {
     if (summary === null) find("known", unknown(run, execution), run.id);
     else
       for (const [guarantee, verdict] of Object.entries(RUN_CHECKS))
-        if (!OF_SUMMARY.has(guarantee) || !hasLostItsClock(run, execution))
-          find(guarantee, verdict(run, summary, execution), run.id);
+        find(guarantee, verdict(run, summary, execution), run.id);
   }
   return findings;
 }

@@ -83,13 +83,6 @@ export function isLostWithItsSwarm(run: Run, execution: Execution): boolean {
   );
 }
 
-/** Returns true if the agents have left a run's swarm for one whose time may be far behind. */
-export function hasLostItsClock(run: Run, execution: Execution): boolean {
-  const { world, history } = execution;
-  const lineages = lineagesOf(run, execution);
-  return history.skewMs > TURN_MS && lineages.size > 0 && !lineages.has(world.agent(world.living()[0]!).view().lineage);
-}
-
 /** Returns true if a run may be aborted as unready. During a fault, too few of a queued run's agents may be willing. */
 export function cannotRun(run: Run, execution: Execution): boolean {
   const { lacksFiles } = run.drawn;

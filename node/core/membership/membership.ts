@@ -212,6 +212,18 @@ export class Membership {
   }
 
   /**
+   * Returns whether this agent is alone in a swarm that comes before a peer's, although the peer's swarm has had
+   * other members or has existed for longer.
+   */
+  seemsOlderThan(peer: PeerStatus, nowMs: number): boolean {
+    const { lineage, view } = this.#agreement;
+    if (peer.lineage === lineage.id) return false;
+    if (view.number > 1 || !view.has(this.self) || this.own().state === "left") return false;
+    const isEstablished = peer.view > 1 || peer.sentAtMs - peer.bornMs > nowMs - lineage.bornMs;
+    return isEstablished && comesFirst(lineage, { id: peer.lineage, bornMs: peer.bornMs });
+  }
+
+  /**
    * Switches to another swarm and prepares to join it, or resumes membership if its view still lists this agent.
    * Returns whether the agent switched. `from` is trusted even if it is not a member, because acknowledgements of views
    * are gossiped only once, and this agent needs those of dead members too.

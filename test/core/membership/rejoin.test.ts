@@ -38,8 +38,14 @@ describe("an agent that founded a new lineage and left its old swarm without a m
   });
 
   it("rejoins a former peer that has a run, even after following another lineage in between", () => {
-    const swarm = Swarm.of("ab");
-    swarm.start("x", { clockMs: -60_000 });
+    // `x` starts first, so `a` will follow its lineage.
+    const swarm = new Swarm();
+    for (const id of "xab") {
+      swarm.start(id);
+      swarm.pass(10);
+    }
+    swarm.link("a", "b");
+    swarm.pass(15_000);
     swarm.partition("b");
     swarm.input("b", {
       kind: "publish",

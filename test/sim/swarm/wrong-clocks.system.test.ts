@@ -65,6 +65,39 @@ for (const seed of seedsOf("1-4", "1-100"))
       assert.equal(assertTime(world, 0), lineage);
     });
 
+    for (const standing of [1, size])
+      it(`a newcomer whose clock is behind joins a swarm of ${standing} and takes its time`, () => {
+        const world = new World(seed, { driftPpm: 50 });
+        for (let i = 0; i < standing; i++) world.join(1, 0);
+        world.runFor(10_000);
+        const assertSent = publish(world, "before", 5);
+        world.runFor(15_000);
+        const lineage = assertTime(world, 0);
+        for (const behindMs of [300_000, 5 * 3_600_000].slice(0, standing)) {
+          world.join(1, -behindMs);
+          world.runFor(10_000);
+          assert.equal(assertTime(world, 0), lineage);
+        }
+        world.runFor(90_000);
+        assert.equal(assertTime(world, 0), lineage);
+        assertSent();
+      });
+
+    it("a finished run does not delay the correction after two slow agents have brought their own swarm", () => {
+      const world = swarmOf(seed, clocks(0));
+      world.runFor(20_000);
+      const assertSent = publish(world, "before", 5);
+      world.runFor(15_000);
+      const right = world.living();
+      const slow = [world.join(1, -3_600_000), world.join(1, -3_600_000)];
+      const partition = world.partition({ style: "silent", oneWay: false, parts: [] }, [right, slow]);
+      world.runFor(30_000);
+      world.heal(partition);
+      world.runFor(120_000);
+      assertTime(world, 0);
+      assertSent();
+    });
+
     it("clocks that are set during a run change nothing until it is over, and the run is not sent again", () => {
       const world = swarmOf(seed, clocks(0));
       world.runFor(20_000);
