@@ -512,7 +512,7 @@ export const ABORT_WINDOW = {
   /** An engine reports once a second, within this much of its time. One that is silent for longer has finished. */
   jitterMs: 500,
   maxReportAgeMs: 2000,
-  /** A member keeps this many readings for each threshold, so a long window is up to this part of itself too long. */
+  /** A member keeps this many readings for each window, so a long window is up to this part of itself too long. */
   maxEntries: 60,
   /** A shorter pause does not count as an absence, or a busy generator could never abort its run. */
   minAbsenceMs: 3000,

@@ -93,8 +93,8 @@ export interface RunControl {
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
   /** Why the run was aborted, unless a threshold aborted it. A merge takes it from the same record as `stopAtMs`. */
   readonly abort?: Abort;
-  /** The index of the threshold whose window has aborted the run, and its value there. A merge treats it like `abort`. */
-  readonly crossing?: { readonly threshold: number; readonly value: number };
+  /** A merge treats this like `abort`. */
+  readonly crossing?: Crossing;
   /** The current attempt at the setup. Once the run has a start time, this is the attempt whose data the VUs receive. */
   readonly setup?: PhaseRecord;
   readonly teardown?: PhaseRecord;
@@ -229,4 +229,11 @@ export interface LogLine {
   readonly atMs: number;
   readonly level: (typeof LOG_LEVELS)[number];
   readonly text: string;
+}
+
+/** The index of the threshold whose window has aborted a run, its value there, and the length that the window had. */
+export interface Crossing {
+  readonly threshold: number;
+  readonly value: number;
+  readonly windowMs: number;
 }

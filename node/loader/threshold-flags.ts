@@ -44,6 +44,10 @@ function addThreshold(document: Written, entry: string): void {
     throw new FlagError("--threshold", `--threshold ${maskSelector(entry)} is not METRIC=EXPRESSION`, hint);
   }
   const [threshold, ...options] = rest!.split(",");
+  if (options.some((option) => /[<>]|[=!]=/.test(option))) {
+    const message = `--threshold ${maskSelector(entry)} has more than one expression`;
+    throw new FlagError("--threshold", message, "Repeat the flag for each expression.");
+  }
   const item = options.length === 0 ? threshold : { ...Object.fromEntries(options.map(optionOf)), threshold };
   const thresholds = new Map(Object.entries(mapOrEmpty(document["thresholds"])));
   thresholds.set(selector, [thresholds.get(selector) ?? [], item].flat());

@@ -129,7 +129,11 @@ export function runFromWire(wire: Loose): RunRecord {
 
 function crossingFromWire(wire: Loose, stopReason: RunControl["stopReason"]): NonNullable<RunControl["crossing"]> {
   if (stopReason !== "aborted") throw invalid("a run that was not aborted has a crossed window");
-  return { threshold: count(wire, "threshold"), value: number(wire, "value", -Number.MAX_VALUE, Number.MAX_VALUE) };
+  return {
+    threshold: count(wire, "threshold"),
+    value: number(wire, "value", -Number.MAX_VALUE, Number.MAX_VALUE),
+    windowMs: timeMs(wire, "windowMs"),
+  };
 }
 
 function controlFromWire(wire: Loose): RunControl {

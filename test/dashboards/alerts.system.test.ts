@@ -48,7 +48,7 @@ const CASES = {
     ],
   },
   LoadswarmAgentsSilent: {
-    firing: [{ "loadswarm_agent_info{}": "1x28" }],
+    firing: [{ "loadswarm_agent_info{}": "1x28" }, { "loadswarm_agent_info{}": "1x4" }],
     quiet: [{ "loadswarm_agent_info{}": "1x28 stale" }, { "loadswarm_agent_info{}": "1x80" }],
   },
   LoadswarmClockOff: {
@@ -89,7 +89,7 @@ for (const { alert, expr } of rules) {
   });
 
   it(`${alert} reads metrics and labels of the catalogue`, () => {
-    for (const { metric, labels } of parse(expr).selectors) {
+    for (const { metric, labels } of parse(expr).selectors.filter((one) => one.metric !== "ALERTS")) {
       const meter = METERS.find(({ name }) => name === metric);
       assert.ok(meter && labels.every((label) => meter.labels.includes(label)), metric);
     }

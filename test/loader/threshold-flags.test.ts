@@ -46,10 +46,25 @@ for (const [options, message] of [
   ],
   [{ prometheus: URL, query: ["a=1"], threshold: ["target_b=max<1"] }, /target_b needs a query of that name/],
   [{ prometheus: URL, query: ["a=1"], threshold: ["target_a{pod:x}=max<1"] }, /has no tags/],
-  [{ prometheus: URL, query: ["a=1"], threshold: ["target_a=avg<1,abortOnFail,window=5s"] }, /at least 20s/],
+  [{ prometheus: URL, query: ["a=1"], threshold: ["target_a=avg<1,abortOnFail,window=1s"] }, /at least 2s/],
 ])
   it(`refuses ${JSON.stringify(options)}`, async () => {
     const { ok, diagnostics } = await load(URL, options);
     assert.equal(ok, false);
     assert.match(diagnostics.at(-1).message, message);
   });
+
+it("--abort-window leaves a count alone, whose bound is meant for the whole run", async () => {
+  const threshold = ["http_reqs=count<5000,abortOnFail", "http_req_failed=rate<0.1,abortOnFail"];
+  const { plan, diagnostics } = await load(URL, { threshold, "abort-window": 30_000 });
+  assert.deepEqual(
+    plan.thresholds.map(({ windowMs }) => windowMs),
+    [undefined, 30_000],
+  );
+  assert.match(diagnostics.at(-1).message, /does not apply to http_reqs count<5000/);
+});
+
+it("two expressions in one --threshold are refused", async () => {
+  const { diagnostics } = await load(URL, { threshold: ["http_req_duration=p(95)<500,p(99)<900"] });
+  assert.match(diagnostics.at(-1).message, /more than one expression/);
+});

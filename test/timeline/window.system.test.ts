@@ -120,3 +120,11 @@ it("the timeouts of an agent that was off the network abort no run after it has 
   const [summary] = simulate({ ...draw(1), agents: 3, causes: [loss], isNoisy: false, thresholds }, SECONDS);
   assert.deepEqual([summary.state, summary.requests.failed > 10], ["stopped", true]);
 });
+
+it("a window that has too few samples is doubled, so a slow target aborts a run of a few users", () => {
+  const slow = { what: "slow", size: 4000, atS: 10, forS: SECONDS };
+  const thresholds = { http_req_duration: [{ threshold: "p(90)<400", abortOnFail: true, window: "3s" }] };
+  const run = { ...draw(1), agents: 3, isOpen: false, size: 6, causes: [slow], isNoisy: false, thresholds };
+  const [summary] = simulate(run, SECONDS);
+  assert.deepEqual([summary.state, summary.thresholds[0].windowSeconds > 3], ["aborted", true]);
+});

@@ -39,11 +39,16 @@ spec:
             summary: "The receiver keeps refusing the metrics of {{ $value }} agents."
             description: Run `loadswarm status` for its answer.
         # Pushes that all fail cannot say so. An agent that leaves marks its series as stale, and does not count here.
+        # Prometheus forgets a silent series after five minutes, so the alert keeps itself firing while no agent pushes at all.
         - alert: LoadswarmAgentsSilent
-          expr: count by (job) (loadswarm_agent_info unless last_over_time(loadswarm_agent_info[2m]))
+          expr: >-
+            count by (job) (loadswarm_agent_info unless last_over_time(loadswarm_agent_info[2m]))
+            or (count by (job) (last_over_time(loadswarm_agent_info[6h]))
+            and on (job) ALERTS{alertname="LoadswarmAgentsSilent"}
+            unless on (job) last_over_time(loadswarm_agent_info[2m]))
           labels: { severity: warning }
           annotations:
-            summary: "{{ $value }} agents have stopped sending metrics without leaving."
+            summary: Agents have stopped sending metrics without leaving.
             description: They have crashed, or their pushes fail. Run `loadswarm status`.
         - alert: LoadswarmClockOff
           expr: max by (job, instance) (abs(last_over_time(loadswarm_clock_offset_seconds[1m]))) > 2

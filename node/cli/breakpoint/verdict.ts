@@ -203,6 +203,8 @@ function crossedText({ metric, expression, value }: ThresholdResult): string {
 function endpointOf(summary: Summary): Pick<Step, "endpoint"> {
   const rows = Object.entries(endpointsOf(summary));
   const metric = summary.thresholds.find(isFailing)?.metric ?? "http_req_failed";
+  // A gauge of the target says nothing about any one endpoint.
+  if (metric.startsWith("target_")) return {};
   const named = rows.find(([name]) => metric.endsWith(`name:${name}}`) || metric.includes(`name:${name},`));
   const isOfTime = /^(?:http|grpc)_req_(?:duration|latency|waiting)(?:\{expected_response:true\})?$/.test(metric);
   const scoreOf = ([, step]: NamedStep): number => (isOfTime ? step.duration["p(95)"] : step.failed / step.requests);

@@ -175,7 +175,7 @@ export function summarise(
 
 function thresholdsOf({ spec, control: { crossing } }: RunRecord, evidence: ThresholdInput): Summary["thresholds"] {
   return spec.plan.thresholds.map((threshold, index) =>
-    index === crossing?.threshold ? crossedInWindow(threshold, crossing.value) : evaluateThreshold(threshold, evidence),
+    index === crossing?.threshold ? crossedInWindow(threshold, crossing) : evaluateThreshold(threshold, evidence),
   );
 }
 

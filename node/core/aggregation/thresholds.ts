@@ -2,10 +2,11 @@
 
 import { NO_RESPONSE } from "../../metrics/results.ts";
 import { INTERNAL_PREFIX, SCRAPES, type Counter, type Rate } from "../../metrics/series/series.ts";
-import { sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { bucketOf, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
 import { isOnTarget } from "../../plan/syntax/thresholds.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
+import type { Crossing } from "../records.ts";
 import type { Summary, ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, type Reading, type Readings, type RequestSeries } from "./readings.ts";
@@ -39,7 +40,7 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
     reading ?? (isCounter ? { type: "counter", sum: 0 } : null),
     aggregator,
     input.seconds,
-    readings.quantileFor(source),
+    quantileOf(threshold, readings),
   );
   // If the metric's type has no such aggregator, the threshold can never be checked, so it must not pass.
   const isMistyped =
@@ -50,9 +51,9 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
 }
 
 /** Returns the result of a threshold whose window has aborted the run. The whole run may well be within it. */
-export function crossedInWindow(threshold: Threshold, value: number): ThresholdResult {
-  const { expression, windowMs } = threshold;
-  return { metric: selectorOf(threshold), expression, ok: false, value, windowSeconds: windowMs! / 1000 };
+export function crossedInWindow(threshold: Threshold, { value, windowMs }: Crossing): ThresholdResult {
+  const { expression } = threshold;
+  return { metric: selectorOf(threshold), expression, ok: false, value, windowSeconds: windowMs / 1000 };
 }
 
 /** Returns the name of the series that a threshold reads. */
@@ -61,6 +62,18 @@ export function sourceOf(threshold: Threshold, readings: Readings): string {
   // A gauge of the target is also recorded as a trend. Every aggregator except `value` reads that trend.
   const isHistory = isOnTarget(threshold) && aggregator !== "value";
   return isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
+}
+
+/** A gauge of the target is often a number of things, such as pods. The sketch's error must not turn 3 into more than 3. */
+export function quantileOf(threshold: Threshold, readings: Readings): Quantile {
+  const quantile = readings.quantileFor(sourceOf(threshold, readings));
+  if (!isOnTarget(threshold)) return quantile;
+  return (sketch, fraction) => {
+    const value = quantile(sketch, fraction);
+    const whole = Math.round(value);
+    const mayBeWhole = Number.isInteger(sketch.sum) && bucketOf(Math.abs(whole)) === bucketOf(Math.abs(value));
+    return mayBeWhole ? whole : value;
+  };
 }
 
 /**

@@ -2,17 +2,26 @@
 //
 // Each member subtracts its own earlier results from its latest ones, and the monitor adds up what the members have. The sums of
 // the swarm could not be subtracted: they jump when a member misses a query, or comes back with the results of a minute.
+//
+// A few users of a target that hangs finish so few requests that a window never has enough to judge. So a window is doubled
+// until it has.
 
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Series, Trend } from "../../metrics/series/series.ts";
-import { EMPTY_SKETCH, type SketchData, sketchCount } from "../../metrics/sketch.ts";
-import { MIN_WINDOW_SAMPLES } from "../../plan/syntax/thresholds.ts";
-import type { Threshold } from "../../plan/types.ts";
+import { differenceOf, EMPTY_SKETCH, type SketchData, sketchCount } from "../../metrics/sketch.ts";
+import { isOnTarget } from "../../plan/syntax/thresholds.ts";
+import type { Plan, Threshold } from "../../plan/types.ts";
+import type { Crossing } from "../records.ts";
 import type { Reading, Readings } from "./readings.ts";
 import { reservedTags, tagOf } from "./series-table.ts";
-import { compare, sourceOf, valueOf } from "./thresholds.ts";
+import { compare, quantileOf, valueOf } from "./thresholds.ts";
 
-/** These series exist only in the responses to a poll. Both have the tag `threshold`, which is its index in the plan. */
+/** With fewer samples in a window, a single slow or failed request could abort a run. A counter has no such noise. */
+const MIN_SAMPLES = 20;
+const MAX_DOUBLINGS = 8;
+const NO_COUNT: Reading = { type: "counter", sum: 0 };
+
+/** These series exist only in the responses to a poll. Their tags are the threshold's index in the plan and the window's length. */
 const IN_WINDOW = "loadswarm.window";
 const PARTIAL = "loadswarm.window_partial";
 
@@ -25,6 +34,19 @@ export interface WindowPart {
   readonly isPartial: boolean;
 }
 
+/** Returns the lengths that a threshold's window may take, shortest first. */
+export function lengthsMsOf({ windowMs, aggregator }: Threshold): number[] {
+  const count = aggregator === "count" ? 1 : MAX_DOUBLINGS + 1;
+  return Array.from({ length: count }, (_, doublings) => windowMs! * 2 ** doublings);
+}
+
+/** A gauge of the target has one sample for each interval, and half of those are enough. */
+export function hasEnough(reading: Reading | null, threshold: Threshold, { observe }: Plan): boolean {
+  if (reading?.type === "counter" || threshold.aggregator === "count") return true;
+  const expected = isOnTarget(threshold) && observe ? threshold.windowMs! / observe.intervalMs : Infinity;
+  return samplesIn(reading) >= Math.min(MIN_SAMPLES, Math.ceil(expected / 2));
+}
+
 export function difference(later: Reading | null, earlier: Reading | null): Reading | null {
   if (later === null || earlier?.type !== later.type) return later;
   if (later.type === "counter") return { type: "counter", sum: later.sum - (earlier as typeof later).sum };
@@ -35,55 +57,52 @@ export function difference(later: Reading | null, earlier: Reading | null): Read
   return { type: "rate", hits: Math.max(0, later.hits - hits), total: Math.max(0, later.total - total) };
 }
 
-/** The least and the greatest value cannot be subtracted, so they remain as bounds. */
+/** The values of a query may be negative, which `differenceOf` does not expect of a sum or of the extremes. */
 function sketchDifference(later: SketchData, earlier: SketchData): SketchData {
-  const [laterCounts, earlierCounts] = [later.count, earlier.count];
-  const before = new Map(earlier.index.map((bucket, i) => [bucket, earlierCounts[i]!]));
-  const buckets = later.index
-    .map((bucket, i) => ({ bucket, count: laterCounts[i]! - (before.get(bucket) ?? 0) }))
-    .filter(({ count }) => count > 0);
-  if (buckets.length === 0) return EMPTY_SKETCH;
-  const [index, count] = [buckets.map((one) => one.bucket), buckets.map((one) => one.count)];
-  return { index, count, sum: later.sum - earlier.sum, min: later.min, max: later.max };
+  const part = differenceOf(later, earlier);
+  return part === EMPTY_SKETCH ? part : { ...part, sum: later.sum - earlier.sum, min: later.min, max: later.max };
 }
 
-export function seriesOfPart(index: number, { reading, hasReturned, isPartial }: WindowPart): Series[] {
-  const threshold = String(index);
-  const tags = reservedTags({ returned: String(hasReturned), threshold });
-  const partial: Series = { metric: PARTIAL, tags: reservedTags({ threshold }), value: { type: "counter", sum: 1 } };
+export function seriesOfPart(
+  index: number,
+  lengthMs: number,
+  { reading, hasReturned, isPartial }: WindowPart,
+): Series[] {
+  const window = { length: String(lengthMs), threshold: String(index) };
+  const tags = reservedTags({ length: window.length, returned: String(hasReturned), threshold: window.threshold });
+  const partial: Series = { metric: PARTIAL, tags: reservedTags(window), value: { type: "counter", sum: 1 } };
   return [...(reading === null ? [] : [{ metric: IN_WINDOW, tags, value: reading }]), ...(isPartial ? [partial] : [])];
 }
 
 /**
- * Returns the threshold's value in its window if that crosses it, and otherwise null. `series` is the sum of the members' parts,
- * and `isWhole` says that all have responded. `readings` tells the types of the run's metrics.
+ * Judges a threshold by the shortest of its windows that has enough samples, and returns null unless that crosses it. `series` is
+ * the sum of the members' parts, and `isWhole` says that all have responded. `readings` tells the types of the run's metrics.
  */
 export function crossingOf(
-  threshold: Threshold,
+  plan: Plan,
   index: number,
   series: readonly Series[],
   isWhole: boolean,
   readings: Readings,
-): number | null {
-  const own = series.filter((one) => tagOf(one, "threshold") === String(index));
-  const parts = own.filter(({ metric }) => metric === IN_WINDOW);
-  const steady = sumOf(parts.filter((one) => tagOf(one, "returned") === "false"));
-  const isCounter = (sumOf(parts)?.type ?? readings.typeOf(threshold.metric)) === "counter";
-  // Too small a count may only mean that a part is missing.
-  const needsAll = (isCounter || threshold.aggregator === "count") && !threshold.comparison.startsWith("<");
-  const isTooLow = (value: number): boolean => needsAll && value <= threshold.bound;
-  const reading =
-    !needsAll && steady !== null && (isCounter || samplesIn(steady) >= MIN_WINDOW_SAMPLES) ? steady : sumOf(parts);
-  if (!isCounter && samplesIn(reading) < MIN_WINDOW_SAMPLES) return null;
-  const quantile = readings.quantileFor(sourceOf(threshold, readings));
-  const value = valueOf(
-    reading ?? { type: "counter", sum: 0 },
-    threshold.aggregator,
-    threshold.windowMs! / 1000,
-    quantile,
-  );
-  if (value === null || compare(value, threshold)) return null;
-  return isTooLow(value) && (!isWhole || own.some(({ metric }) => metric === PARTIAL)) ? null : value;
+): Crossing | null {
+  const threshold = plan.thresholds[index]!;
+  const ofThreshold = series.filter((one) => tagOf(one, "threshold") === String(index));
+  for (const windowMs of lengthsMsOf(threshold)) {
+    const own = ofThreshold.filter((one) => tagOf(one, "length") === String(windowMs));
+    const parts = own.filter(({ metric }) => metric === IN_WINDOW);
+    const all = sumOf(parts) ?? (readings.typeOf(threshold.metric) === "counter" ? NO_COUNT : null);
+    if (!hasEnough(all, threshold, plan)) continue;
+    const steady = sumOf(parts.filter((one) => tagOf(one, "returned") === "false"));
+    // Too small a count may only mean that a part is missing.
+    const isCount = all?.type === "counter" || threshold.aggregator === "count";
+    const needsAll = isCount && !threshold.comparison.startsWith("<");
+    const reading = !needsAll && steady !== null && hasEnough(steady, threshold, plan) ? steady : all;
+    const value = valueOf(reading, threshold.aggregator, windowMs / 1000, quantileOf(threshold, readings));
+    if (value === null || compare(value, threshold)) return null;
+    const mayLackParts = !isWhole || own.some(({ metric }) => metric === PARTIAL);
+    return needsAll && value <= threshold.bound && mayLackParts ? null : { threshold: index, value, windowMs };
+  }
+  return null;
 }
 
 function sumOf(series: readonly Series[]): Reading | null {

@@ -7,7 +7,7 @@ import type { Plan, Threshold } from "../../plan/types.ts";
 import { merge } from "../aggregation/merge-reports.ts";
 import type { Reading } from "../aggregation/readings.ts";
 import { sourceOf } from "../aggregation/thresholds.ts";
-import { difference, seriesOfPart } from "../aggregation/window.ts";
+import { difference, hasEnough, lengthsMsOf, seriesOfPart, type WindowPart } from "../aggregation/window.ts";
 import { ABORT_WINDOW, LONG_AGO } from "../limits.ts";
 
 interface Entry {
@@ -15,17 +15,23 @@ interface Entry {
   readonly reading: Reading | null;
 }
 
+interface Window {
+  readonly lengthMs: number;
+  /** These are cumulative readings, oldest first. */
+  readonly entries: Entry[];
+}
+
 export class WindowHistory {
   readonly #plan: Plan;
-  /** For each threshold with a window, its cumulative readings, oldest first. */
-  readonly #entries = new Map<Threshold, Entry[]>();
+  readonly #windows = new Map<Threshold, readonly Window[]>();
   #returnedAtMs = LONG_AGO;
 
   /** `sinceMs` is the time from which this agent has results. */
   constructor(plan: Plan, sinceMs: number) {
     this.#plan = plan;
+    const windowOf = (lengthMs: number): Window => ({ lengthMs, entries: [{ atMs: sinceMs, reading: null }] });
     for (const threshold of plan.thresholds)
-      if (threshold.windowMs !== undefined) this.#entries.set(threshold, [{ atMs: sinceMs, reading: null }]);
+      if (threshold.windowMs !== undefined) this.#windows.set(threshold, lengthsMsOf(threshold).map(windowOf));
   }
 
   /** `absentUntilMs` is the end of the latest time in which this agent was out of the swarm. */
@@ -33,36 +39,43 @@ export class WindowHistory {
     const { readings } = merge(this.#plan, [snapshot]);
     const wasAbsent = absentUntilMs > this.#returnedAtMs;
     if (wasAbsent) this.#returnedAtMs = absentUntilMs;
-    for (const [threshold, entries] of this.#entries) {
-      const windowMs = threshold.windowMs!;
-      // What an agent records while it is cut off or paused says nothing about the target.
-      if (wasAbsent) entries.length = 0;
-      const isTooClose =
-        entries.length > 1 && entries.at(-1)!.atMs < entries.at(-2)!.atMs + windowMs / ABORT_WINDOW.maxEntries;
-      if (isTooClose) entries.pop();
-      entries.push({ atMs: nowMs, reading: readings.read(sourceOf(threshold, readings), threshold.tags) });
-      while (entries.length > 1 && entries[1]!.atMs <= nowMs - windowMs) entries.shift();
+    for (const [threshold, windows] of this.#windows) {
+      const entry = { atMs: nowMs, reading: readings.read(sourceOf(threshold, readings), threshold.tags) };
+      for (const { lengthMs, entries } of windows) {
+        // What an agent records while it is cut off or paused says nothing about the target.
+        if (wasAbsent) entries.length = 0;
+        const isTooClose =
+          entries.length > 1 && entries.at(-1)!.atMs < entries.at(-2)!.atMs + lengthMs / ABORT_WINDOW.maxEntries;
+        if (isTooClose) entries.pop();
+        entries.push(entry);
+        while (entries.length > 1 && entries[1]!.atMs <= nowMs - lengthMs) entries.shift();
+      }
     }
   }
 
   /** Returns this agent's parts of all windows. `changedAtMs` is when the load was last divided anew. */
   series(changedAtMs: number, nowMs: number): readonly Series[] {
-    const parts = [...this.#entries].flatMap(([threshold, entries]) => {
-      const windowMs = threshold.windowMs!;
-      const hasReturned = nowMs < this.#returnedAtMs + ABORT_WINDOW.lateResultsMs + windowMs;
-      const last = entries.at(-1)!;
-      // An engine that has finished its iterations reports no more, and its results must leave the window all the same.
-      const untilMs = Math.max(last.atMs, nowMs - ABORT_WINDOW.maxReportAgeMs);
-      const first = entries.findLast(({ atMs }) => atMs <= untilMs - windowMs + ABORT_WINDOW.jitterMs) ?? entries[0]!;
-      const isPartial = Math.max(changedAtMs, first.atMs - ABORT_WINDOW.jitterMs) > untilMs - windowMs;
-      const reading = perWindow(
-        difference(last.reading, first.reading),
-        threshold,
-        isPartial ? windowMs : untilMs - first.atMs,
-      );
-      return seriesOfPart(this.#plan.thresholds.indexOf(threshold), { reading, hasReturned, isPartial });
-    });
-    return sortSeries(parts);
+    const series: Series[] = [];
+    for (const [threshold, windows] of this.#windows) {
+      for (const window of windows) {
+        const part = this.#partOf(threshold, window, changedAtMs, nowMs);
+        series.push(...seriesOfPart(this.#plan.thresholds.indexOf(threshold), window.lengthMs, part));
+        // Nobody needs a longer window once a single member has enough.
+        if (hasEnough(part.reading, threshold, this.#plan)) break;
+      }
+    }
+    return sortSeries(series);
+  }
+
+  #partOf(threshold: Threshold, { lengthMs, entries }: Window, changedAtMs: number, nowMs: number): WindowPart {
+    const hasReturned = nowMs < this.#returnedAtMs + ABORT_WINDOW.lateResultsMs + lengthMs;
+    const last = entries.at(-1)!;
+    // An engine that has finished its iterations reports no more, and its results must leave the window all the same.
+    const untilMs = Math.max(last.atMs, nowMs - ABORT_WINDOW.maxReportAgeMs);
+    const first = entries.findLast(({ atMs }) => atMs <= untilMs - lengthMs + ABORT_WINDOW.jitterMs) ?? entries[0]!;
+    const isPartial = Math.max(changedAtMs, first.atMs - ABORT_WINDOW.jitterMs) > untilMs - lengthMs;
+    const spanMs = isPartial ? lengthMs : untilMs - first.atMs;
+    return { reading: perWindow(difference(last.reading, first.reading), threshold, spanMs), hasReturned, isPartial };
   }
 }
 

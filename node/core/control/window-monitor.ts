@@ -97,10 +97,10 @@ export class WindowMonitor {
       const { windowMs, delayAbortEvalMs } = threshold;
       if (windowMs === undefined || measuredMs < delayAbortEvalMs) continue;
       const isFull = isWhole && measuredMs >= windowMs + ABORT_WINDOW.maxReportAgeMs;
-      const value = crossingOf(threshold, index, series, isFull, readings);
-      if (value === null) continue;
+      const crossing = crossingOf(plan, index, series, isFull, readings);
+      if (crossing === null) continue;
       const stop = { stopAtMs: nowMs, stopReason: "aborted", interruptedAtMs: nowMs } as const;
-      return amended(run, { ...stop, crossing: { threshold: index, value } }, self);
+      return amended(run, { ...stop, crossing }, self);
     }
     return null;
   }

@@ -95,7 +95,7 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
   const textOf = ({ stopReason, abort, crossing }: RunControl): string =>
-    `${stopReason} ${abort?.cause} ${abort?.reason} ${crossing?.threshold} ${crossing?.value}`;
+    `${stopReason} ${abort?.cause} ${abort?.reason} ${crossing?.threshold} ${crossing?.value} ${crossing?.windowMs}`;
   const isFlagged = ({ abort }: RunControl): boolean => (abort?.exception ?? abort?.ceiling) === true;
   if (textOf(a) === textOf(b)) return isFlagged(b) && !isFlagged(a) ? b : a;
   return textOf(a) < textOf(b) ? a : b;
@@ -117,6 +117,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     unreadableText(a) === unreadableText(b) &&
     decisionsText(a) === decisionsText(b) &&
     a.crossing?.value === b.crossing?.value &&
+    a.crossing?.windowMs === b.crossing?.windowMs &&
     a.abort?.exception === b.abort?.exception &&
     a.abort?.ceiling === b.abort?.ceiling &&
     a.ceilings?.map(ceilingText).join() === b.ceilings?.map(ceilingText).join() &&

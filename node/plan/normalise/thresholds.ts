@@ -9,7 +9,6 @@ import {
   type DeclaredMetrics,
   isOnTarget,
   mayHaveWindow,
-  MIN_WINDOW_SAMPLES,
   READ_DELAY_METRIC,
   type Selector,
   readExpression,
@@ -82,8 +81,8 @@ function thresholdOf(
     return null;
   }
   const windowMs = options["window"] === undefined ? undefined : ms(options["window"], 0);
-  // A shorter window would never have enough values of a query to abort a run.
-  const minMs = Math.max(MIN_WINDOW_MS, selector.isQueried ? MIN_WINDOW_SAMPLES * queryIntervalMs : 0);
+  // A shorter window could have no value of a query.
+  const minMs = Math.max(MIN_WINDOW_MS, selector.isQueried ? queryIntervalMs : 0);
   const fault = windowMs === undefined ? null : whyNoWindow(windowMs, minMs, text, options["abortOnFail"] === true);
   if (fault !== null) problems.push({ path: [...path, "window"], message: fault });
   return {

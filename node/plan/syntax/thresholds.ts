@@ -220,12 +220,14 @@ export function readExpression(
   });
 }
 
-/** With fewer samples in a window, a single slow or failed request could abort a run. A counter has no such noise. */
-export const MIN_WINDOW_SAMPLES = 20;
-
 /** The least, the greatest and the latest value of a time cannot be found by subtracting two totals. */
 export function mayHaveWindow(expression: string): boolean {
   return !["min", "max", "value"].includes(EXPRESSION.exec(expression)?.[1] ?? "");
+}
+
+/** The bound of a count is meant for the time that its author had in mind, so only the author can give it a window. */
+export function isCount(expression: string): boolean {
+  return EXPRESSION.exec(expression)?.[1] === "count";
 }
 
 export function hasWindows({ thresholds }: Pick<Plan, "thresholds">): boolean {

@@ -159,12 +159,12 @@ export function absentHeader(summary: Summary): string[] {
 
 export function failedScrapes({ observed }: Summary): string[] {
   if (observed?.error === undefined || observed.failed === 0) return [];
-  const advice =
+  const [what, advice] =
     observed.queriedSeconds === undefined
-      ? "check that the agents can reach the metrics URL"
-      : "thresholds judge only the values that came";
+      ? ["scrapes", "check that the agents can reach the metrics URL"]
+      : ["readings", "thresholds judge only the values that came"];
   return [
-    `${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}; ${advice}`,
+    `${observed.failed} of ${observed.scrapes} ${what} of the target's metrics failed: ${observed.error}; ${advice}`,
   ];
 }
 

@@ -74,9 +74,9 @@ function scenarioOf(scenario: Entries): Entries {
 
 function thresholdOf(threshold: Threshold): unknown {
   if (typeof threshold === "string") return threshold;
-  return threshold.abortOnFail === true
-    ? filled("threshold abortOnFail delayAbortEval", threshold)
-    : threshold.threshold;
+  if (threshold.abortOnFail !== true) return threshold.threshold;
+  // k6 does not have `window`, and ignores it. An archive that lacked it would abort at another time than its script.
+  return filled(`threshold abortOnFail delayAbortEval ${"window" in threshold ? "window" : ""}`, threshold);
 }
 
 function filled(keys: string, entries: Readonly<Entries>): Entries {

@@ -9,6 +9,7 @@ import { LoadswarmError } from "../../../../node/common/errors.ts";
 import { filesOf } from "../../../../node/loader/files/plan-files.ts";
 import { load } from "../../../../node/loader/load.ts";
 import { pack, readArchive, unpack } from "../../../../node/tools/k6/loader/archive.ts";
+import { asK6Writes } from "../../../../node/tools/k6/plan/options.ts";
 import { scriptFile } from "../../../engine/sandbox/support.ts";
 import { forSeeds } from "../../../support/random.ts";
 
@@ -102,4 +103,10 @@ describe("an archive of k6", () => {
     remove();
     assert.ok(!existsSync(root) && !Buffer.from(bytes).includes("alice"));
   });
+});
+
+it("the options that an archive stores keep a threshold's window", () => {
+  const threshold = { threshold: "rate<0.1", abortOnFail: true, window: "5s" };
+  const { thresholds } = asK6Writes({ thresholds: { http_req_failed: [threshold] } });
+  assert.deepEqual(thresholds.http_req_failed, [{ ...threshold, delayAbortEval: null }]);
 });
