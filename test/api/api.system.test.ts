@@ -300,6 +300,7 @@ describe("other routes", () => {
       otherSwarmRuns: 0,
       slowedBy: 1,
       timeZone: timeZoneOf(process.env),
+      unreadableRuns: [],
       view: { members: 1 },
       members: [{ ...one, protocolLevel: 9, outdated: false }],
     });

@@ -155,7 +155,7 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
       ];
       const { code, stdout, stderr } = await loadswarm(...args.flat());
       assert.equal(code, 99, stdout + stderr);
-      assert.match(stdout, /scrapes of the target's metrics failed: the query growth/);
+      assert.match(stdout, /readings of the target's metrics failed: the query growth/);
       const files = readdirSync(out).map((name) => readFileSync(join(out, name), "utf8"));
       assert.match(files.join(), /from Prometheus -3/);
       for (const text of [SECRET, btoa(`me:${SECRET}`)]) assert.ok(![stdout, stderr, ...files].join().includes(text));

@@ -126,7 +126,7 @@ describe("an agent that refuses a run", () => {
     await assertStops(strict, run);
     assertOnce();
     const report = (await loadswarm("report", run, "--to", strict.api)).stdout;
-    assert.match(report, /strict sent no load/);
+    assert.match(report, /left out: agent strict had no share of the load/);
     assert.doesNotMatch(report, /crash|lost contact/);
   });
 

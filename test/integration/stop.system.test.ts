@@ -248,7 +248,8 @@ async function begin(t, kind, agents, { isLocal = false, flags = [] } = {}) {
   );
   const api = swarm?.at(-1).apiUrl;
   const { runs = [] } = swarm === null ? {} : await (await fetch(`${api}/api/v1/runs`)).json();
-  const run = runs.find((each) => cell.output.includes(each.run))?.run;
+  // The output also names the runs that this one overlaps.
+  const run = runs.find((each) => cell.output.includes(`run ${each.run}: `))?.run;
   const summary = () => JSON.parse(readFileSync(join(cwd, "summary.json"), "utf8"));
   return Object.assign(cell, { child, ended, count, api, run, summary });
 }

@@ -74,8 +74,8 @@ for (const [name, args, exitCode, skip] of [
   });
 
 it("aborts a run by its window", async () => {
-  const flags = ["--threshold", "http_reqs=count<5,abortOnFail", "--abort-window", "2s"];
-  const { code, stdout } = await loadswarm("run", url, "--rate", "10", "--duration", "50s", ...flags);
+  const flags = ["--threshold", "http_req_duration=avg<0,abortOnFail", "--abort-window", "2s"];
+  const { code, stdout } = await loadswarm("run", url, "--rate", "50", "--duration", "50s", ...flags);
   assert.equal(code, 108, stdout);
   assert.match(stdout, /in the last 2s/);
 });

@@ -11,7 +11,7 @@ import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agen
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { CLASSIC_BOUNDS } from "../../node/metrics/histograms/classic.ts";
-import { OF_FEATURES, OF_LARGE_SWARMS, parse, queriesOf, resolve } from "../dashboards/queries.ts";
+import { OF_FEATURES, OF_LARGE_SWARMS, OF_RANGES, parse, queriesOf, resolve } from "../dashboards/queries.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { until } from "../support/until.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
@@ -145,7 +145,13 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
       for (const { panel, expr } of queriesOf(build())) {
         if (OF_FEATURES.test(expr) || OF_LARGE_SWARMS.test(expr)) continue;
         const query = resolve(expr, variables);
-        if (absent.test(query) || parse(query).selectors.some(({ metric }) => HISTOGRAMS.has(metric))) continue;
+        // Only native histograms are stored with `vmrange`.
+        if (
+          absent.test(query) ||
+          OF_RANGES.test(query) ||
+          parse(query).selectors.some(({ metric }) => HISTOGRAMS.has(metric))
+        )
+          continue;
         const results = await victoria.query(query, startS + SECONDS);
         assert.ok(results.length > 0, `${name}, ${panel}: nothing for ${query}`);
         for (const { value } of results)

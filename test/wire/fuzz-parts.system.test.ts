@@ -51,6 +51,7 @@ describe("the decoder of each part survives mutated bytes", () => {
       pull: true,
       goodbye: true,
       chain: true,
+      clocks: true,
       commits: true,
       heartbeats: true,
       adoptions: true,

@@ -54,8 +54,22 @@ function remove() {
   change();
 }
 
+/** Returns the objects that earlier commands have sent. */
+function created() {
+  const path = join(folder, "changes");
+  const lines = existsSync(path) ? readFileSync(path, "utf8").trim().split("\n") : [];
+  return lines.flatMap((line) => JSON.parse(line).items);
+}
+
 function get() {
   if (kind === "jobs.batch" && flag("selector")) return print({ items: [] });
+  if (kind === "jobs.batch" && flag("field-selector")) {
+    const isNamed = (object) =>
+      object.kind === "Job" && flag("field-selector") === `metadata.name=${object.metadata.name}`;
+    return print({
+      items: [...cluster.objects, ...created()].filter((object) => isNamed(object) && !isDeleted(object)),
+    });
+  }
   if (/[,.]/.test(kind) || ["events", "nodes"].includes(kind)) {
     const [, test] = /^app\.kubernetes\.io\/name=(loadswarm-test-.*)/.exec(flag("selector")) ?? [];
     const isOfTest = ({ metadata }) => test === undefined || metadata.labels?.["app.kubernetes.io/name"] === test;

@@ -26,7 +26,15 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
   const folder = temporaryFolder();
   const received: { url: string; atMs: number }[] = [];
   const complaints: string[] = [];
-  let agents, browser, page: Page, other: Page, targetUrl: string, serviceUrl: string, first: string, second: string;
+  let agents,
+    browser,
+    page: Page,
+    other: Page,
+    targetUrl: string,
+    serviceUrl: string,
+    first: string,
+    second: string,
+    queued: string;
   let [turn, isServiceDown] = [0, false];
 
   const target = createServer((request, response) => {
@@ -121,7 +129,7 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await waiting.getByLabel("URL", { exact: true }).fill(`${targetUrl}/queued`);
     await waiting.getByLabel("Wait until earlier runs are over").check();
     await press(waiting, "Start");
-    const queued = await runOn(waiting);
+    queued = await runOn(waiting);
     await waiting.getByText(`The run is queued behind ${first} of `).waitFor();
     await assertAccessible(waiting);
     await follow(waiting, "Runs");
@@ -279,7 +287,8 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await viewer.getByRole("row", { name: first }).getByText("stopped").waitFor();
     await viewer.getByRole("row", { name: second }).getByText("%").waitFor();
     await press(viewer, "Requests");
-    assert.deepEqual(await viewer.locator("tbody a").allTextContents(), [first, second]);
+    // The queued run has no requests, and comes last.
+    assert.deepEqual(await viewer.locator("tbody a").allTextContents(), [first, second, queued]);
     for (const run of [first, second]) await viewer.getByLabel(`Compare ${run}`).check();
     await assertAccessible(viewer);
     await viewer.getByRole("button", { name: "Compare", exact: true }).first().click();
