@@ -12,19 +12,19 @@
 // at 20 ms and a body at 100 ms. The kernel then tells that two segments have come, and the last one at 100 ms. The
 // response's end is exact, but its first byte came at some time between 0 and 100 ms. The read therefore gets the time
 // 100 ms with a doubt of 100 ms. An interval that ends at the first byte ends at 100 ms, one that starts there starts at
-// 0 ms, and the doubt is reported (own-delays.ts). With a single segment there would be no doubt.
+// 0 ms, and the doubt is reported (added-time.ts). With a single segment there would be no doubt.
 
 import type { OnReadOpts, Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
 import { type KernelTimestamps, openKernelTimestamps, type Peek } from "./kernel-timestamps.ts";
 import {
-  asleepUntilMs,
+  lastSleepEndMs,
   mayHaveWaitedMs,
   noteArrival,
   noteWork,
   PROMPT_MS,
   useScheduler,
-  workNotedMs,
+  lastNoteMs,
 } from "./stalls.ts";
 
 /** A socket that holds this much may have made the target wait, because a TCP window starts at about twice as much. */
@@ -104,7 +104,7 @@ class Unread {
     this.blockedMs += this.blockingMs;
     this.blockingMs = 0;
     const nowMs = monotonicMs();
-    const showsNoWait = nowMs - Math.min(peek.arrivedMs, Math.max(emptyMs, asleepUntilMs)) < MAX_IGNORED_DOUBT_MS;
+    const showsNoWait = nowMs - Math.min(peek.arrivedMs, Math.max(emptyMs, lastSleepEndMs())) < MAX_IGNORED_DOUBT_MS;
     if (wasEmpty && this.isCounted && showsNoWait) this.#takeTime(nowMs);
     else this.#takeTimestamp(peek, wasEmpty);
   }
@@ -142,7 +142,7 @@ class Unread {
   get earliestMs(): number {
     if (this.isOneSegment) return this.arrivedMs;
     // A socket that Node has paused does not wake the thread, so a later sleep says nothing about it.
-    return asleepUntilMs < this.notedMs ? Math.max(this.emptyMs, asleepUntilMs) : this.emptyMs;
+    return lastSleepEndMs() < this.notedMs ? Math.max(this.emptyMs, lastSleepEndMs()) : this.emptyMs;
   }
 
   /** Notes the end of a response, and returns how long its sender had to wait for the thread. */
@@ -153,7 +153,30 @@ class Unread {
   }
 }
 
-/** Describes one read from a socket. */
+/** What is known about the time at which a response has ended, if a read gave it that time. */
+export class EndDoubt {
+  /** The time of the read, which can be long after the arrival. */
+  readonly readMs: number;
+  /** True if the kernel times this connection. */
+  readonly isOfKernel: boolean;
+  /** The last byte may have arrived this much earlier. */
+  lateMs: number;
+  /** This replaces `lateMs` if other bytes turn out to follow the response, because the read's time is then theirs. */
+  readonly ifFollowedMs: number;
+  /** The target may have had to wait this long, because the thread left its socket full. */
+  readonly blockedMs: number;
+  onFollowed: (() => void) | null = null;
+
+  constructor({ readMs, lateMs, doubtMs, unread }: Read) {
+    this.readMs = readMs;
+    this.isOfKernel = unread !== null;
+    this.lateMs = lateMs;
+    this.ifFollowedMs = Math.max(lateMs, doubtMs);
+    this.blockedMs = unread?.endResponse() ?? 0;
+  }
+}
+
+/** Describes a socket's latest read. Its next read overwrites the object. */
 export class Read {
   /** The latest time at which its bytes can have arrived, and the time at which the read took place. */
   receivedMs = 0;
@@ -165,21 +188,23 @@ export class Read {
   lateMs = 0;
   /** Null if the kernel does not time this connection. */
   unread: Unread | null = null;
-  /** A response that has ended sets this to learn if other bytes follow it, whose time `receivedMs` then is. */
-  ifFollowed: (() => void) | null = null;
-}
+  /** This belongs to the response that has ended in this read, until other bytes are found behind it. */
+  ended: EndDoubt | null = null;
 
-/** The thread's latest read. Each socket has one such object, which its next read overwrites. */
-export let lastRead = new Read();
+  /** Call this when a response ends in this read. `isFollowed` says that other bytes may be behind it. */
+  endResponse(isFollowed = false): EndDoubt {
+    const doubt = (this.ended ??= new EndDoubt(this));
+    if (isFollowed) this.noteLaterBytes();
+    return doubt;
+  }
 
-/** Calls `report` with an earlier read as `lastRead`, for a response that is reported some time after its end was read. */
-export function withRead(read: Read, report: () => void): void {
-  const latest = lastRead;
-  lastRead = read;
-  try {
-    report();
-  } finally {
-    lastRead = latest;
+  /** Call this on finding bytes behind a response that has ended. */
+  noteLaterBytes(): void {
+    const { ended } = this;
+    if (ended === null) return;
+    this.ended = null;
+    ended.lateMs = ended.ifFollowedMs;
+    ended.onFollowed?.();
   }
 }
 
@@ -194,7 +219,7 @@ let emptyMs = 0;
 /** Node reads in this turn all that had arrived by this time. */
 let polledMs = 0;
 let skipped = 0;
-let isReading = false;
+let current: Read | null = null;
 /** This counts the turns of the event loop in which a socket was ready. */
 let turns = 0;
 
@@ -208,14 +233,24 @@ export function hasKernelTimestamps(): boolean {
   return kernel?.areKept === true;
 }
 
+/** Returns the read that is taking place, if there is one. */
+export function currentRead(): Read | null {
+  return current;
+}
+
 /** During a read, returns the latest time at which its bytes can have arrived. At any other moment it returns the current time. */
 export function receivedMs(): number {
-  return isReading ? lastRead.receivedMs : monotonicMs();
+  return current === null ? monotonicMs() : current.receivedMs;
 }
 
 /** Returns how much earlier than `receivedMs()` the bytes may have arrived. */
 export function doubtMs(): number {
-  return isReading ? lastRead.doubtMs : 0;
+  return current === null ? 0 : current.doubtMs;
+}
+
+/** Call this when a response ends at `receivedMs()`. Outside a read it returns nothing. */
+export function endResponse(isFollowed = false): EndDoubt | undefined {
+  return current?.endResponse(isFollowed);
 }
 
 /** Returns the start of an interval that begins with an event at `latestMs`, or up to `widthMs` before that. */
@@ -231,17 +266,9 @@ export function receivingMsOf({ firstByteMs, firstByteDoubtMs = 0, endMs }: Resp
   return endMs - intervalStartMs(firstByteMs, hasKernelTimestamps() ? firstByteDoubtMs : 0);
 }
 
-/** Call this during a read on finding bytes behind a response that has ended. */
-export function noteLaterBytes(): void {
-  const { ifFollowed } = lastRead;
-  if (ifFollowed === null) return;
-  lastRead.ifFollowed = null;
-  ifFollowed();
-}
-
 /** During a read, returns a time by which its socket had sent its latest data. */
 export function sentByMs(): number {
-  const fd = isReading ? lastRead.unread?.handle.fd : undefined;
+  const fd = current?.unread?.handle.fd;
   return fd === undefined ? Number.POSITIVE_INFINITY : kernel!.sentByMs(fd);
 }
 
@@ -258,7 +285,7 @@ function beforeReads(): void {
   if (notedInThisTurn.length + notedInLastTurn.length > 0) findSkipped();
   emptyMs = Math.max(emptyMs, polledMs);
   // The thread may have been paused since Node polled, so only the note before that is certain.
-  polledMs = Math.min(nowMs, workNotedMs);
+  polledMs = Math.min(nowMs, lastNoteMs());
   noteWork(nowMs);
   if (nowMs - emptyMs > MAX_UNNOTED_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) noteUnread(nowMs);
 }
@@ -371,21 +398,22 @@ export class SocketReads {
 
   #read<A, B>(take: (a: A, b: B) => boolean, a: A, b: B): boolean {
     // A connection through a proxy passes its bytes on within the read of the socket below it.
-    if (isReading) return take(a, b);
-    const read = (lastRead = this.latest);
+    if (current !== null) return take(a, b);
+    const read = this.latest;
     const nowMs = (read.readMs = monotonicMs());
     noteWork(nowMs);
     if (read.unread !== null) timeByKernel(read, read.unread);
     else {
       read.receivedMs = nowMs;
       read.isStamped = false;
+      read.ended = null;
       read.doubtMs = read.lateMs = mayHaveWaitedMs(0, nowMs);
     }
-    isReading = true;
+    current = read;
     try {
       return take(a, b);
     } finally {
-      isReading = false;
+      current = null;
       const endMs = monotonicMs();
       if (endMs - nowMs > PROMPT_MS) noteWork(endMs);
       // The next socket of this turn is read without another call of `beforeReads`.
@@ -398,15 +426,15 @@ function timeByKernel(read: Read, unread: Unread): void {
   const { bytesRead } = unread.handle;
   const { readMs } = read;
   // TLS passes on the records of one system call separately, and they share its times.
-  if (bytesRead === unread.readBytes) return noteLaterBytes();
+  if (bytesRead === unread.readBytes) return read.noteLaterBytes();
   const startsInNote = unread.readBytes < unread.upToBytes && !unread.wereSkipped;
   const endsInNote = bytesRead <= unread.upToBytes;
   unread.readBytes = bytesRead;
   read.isStamped = endsInNote && unread.arrivedMs <= readMs;
-  if (read.isStamped && unread.arrivedMs === read.receivedMs) noteLaterBytes();
-  read.ifFollowed = null;
+  if (read.isStamped && unread.arrivedMs === read.receivedMs) read.noteLaterBytes();
+  read.ended = null;
   read.receivedMs = read.isStamped ? unread.arrivedMs : readMs;
-  const unnotedMs = Math.max(emptyMs, asleepUntilMs);
+  const unnotedMs = Math.max(emptyMs, lastSleepEndMs());
   read.doubtMs = Math.max(0, read.receivedMs - (startsInNote ? unread.earliestMs : unnotedMs));
   if (endsInNote) read.lateMs = read.isStamped && !unread.isClosed ? 0 : read.doubtMs;
   else read.lateMs = Math.max(0, readMs - unnotedMs);

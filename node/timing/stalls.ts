@@ -20,14 +20,14 @@ const MAX_TIMER_SLACK_MS = 4;
 const { nodeTiming } = performance;
 const stalls: { fromMs: number; toMs: number }[] = [];
 /** The time at which the latest stall ended. */
-export let stalledUntilMs = Number.NEGATIVE_INFINITY;
+let stalledUntilMs = Number.NEGATIVE_INFINITY;
 /** Nothing was waiting for the thread at this time, because it was asleep and nothing had tried to wake it. */
-export let asleepUntilMs = Number.NEGATIVE_INFINITY;
+let asleepUntilMs = Number.NEGATIVE_INFINITY;
 /** The thread's latest sleep lay between these two notes. */
 let beforeSleepMs = Number.NEGATIVE_INFINITY;
 let afterSleepMs = Number.NEGATIVE_INFINITY;
 /** The time of the latest call of `noteWork`. */
-export let workNotedMs = Number.POSITIVE_INFINITY;
+let workNotedMs = Number.POSITIVE_INFINITY;
 let notedIdleMs = 0;
 /** The thread's total wait for a core, and the time at which that was read. */
 let notedRunQueueMs = 0;
@@ -35,6 +35,18 @@ let runQueueReadMs = 0;
 let scheduler: { runQueueMs(): number } | null = null;
 /** The time at which the timer of `watchPauses` is due. If it is overdue and the thread has slept, it was paused. */
 let sampleDueMs = Number.POSITIVE_INFINITY;
+
+export function hasStalledSince(sinceMs: number): boolean {
+  return stalledUntilMs > sinceMs;
+}
+
+export function lastSleepEndMs(): number {
+  return asleepUntilMs;
+}
+
+export function lastNoteMs(): number {
+  return workNotedMs;
+}
 
 /** Node counts a thread as asleep while it waits for a core. Only the kernel can tell the two apart. */
 export function useScheduler(kernel: typeof scheduler): void {

@@ -6,7 +6,7 @@
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
-import { asleepUntilMs, noteWork } from "./stalls.ts";
+import { lastSleepEndMs, noteWork } from "./stalls.ts";
 
 /** With thousands of connections under way, some turns skip `afterTurn`, so that it takes only a small part of the time. */
 const MIN_INTERVAL_PER_OPENING_MS = 0.002;
@@ -67,5 +67,5 @@ function isAnyWriting(): boolean {
 /** Returns a time before the event whose callback is running. */
 export function beforeEventMs(nowMs: number): number {
   noteWork(nowMs);
-  return Math.max(asleepUntilMs, turnBeforeMs);
+  return Math.max(lastSleepEndMs(), turnBeforeMs);
 }

@@ -10,7 +10,7 @@ import { Session } from "../../node/engine/session/session.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { withOutcome } from "../../node/summary/judging/verdict.ts";
 import { monotonicMs } from "../../node/timing/clock.ts";
-import { lastRead } from "../../node/timing/receive-times.ts";
+import { Read } from "../../node/timing/receive-times.ts";
 import { Random } from "../../sim/base/random.ts";
 import { querySummaries } from "../../sim/checks/summary-queries.ts";
 import { EPOCH_MS, World } from "../../sim/world/world.ts";
@@ -170,8 +170,7 @@ function send({ run, random, startMs: zeroMs }, thread, later, { path, agent }, 
     () => {
       const exchange = exchangeAt(endS);
       // The kernel's timestamp gives the response its true end, however late the thread reads it.
-      Object.assign(lastRead, { receivedMs: exchange.endMs, readMs: monotonicMs() });
-      sink.onSettled(exchange);
+      sink.onSettled({ ...exchange, endDoubt: Object.assign(new Read(), { readMs: monotonicMs() }).endResponse() });
     },
     1000 * (endS - sentS),
   );

@@ -9,7 +9,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { monotonicMs } from "../../node/timing/clock.ts";
 import { mayHaveTimestamps, openKernelTimestamps } from "../../node/timing/kernel-timestamps.ts";
-import { hasClosed, lastRead, receivedMs, SocketReads, useKernelTimestamps } from "../../node/timing/receive-times.ts";
+import {
+  currentRead,
+  hasClosed,
+  receivedMs,
+  SocketReads,
+  useKernelTimestamps,
+} from "../../node/timing/receive-times.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { until } from "../support/until.ts";
 
@@ -20,7 +26,7 @@ async function pair(t, { isTls = false, hasOwnBuffer = true, onRead = () => {} }
   await once(server.listen(0, "127.0.0.1"), "listening");
   const reads = [];
   const take = (count) =>
-    reads.push({ count, atMs: receivedMs(), isStamped: lastRead.isStamped, doubtMs: lastRead.doubtMs }) > 0 &&
+    reads.push({ count, atMs: receivedMs(), isStamped: currentRead().isStamped, doubtMs: currentRead().doubtMs }) > 0 &&
     onRead() !== false;
   const timer = new SocketReads();
   const options = {
@@ -218,7 +224,7 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
       // The session tickets wait, and so get a timestamp.
       block(5);
       await sleep(20);
-      const read = new Promise((resolve) => client.once("data", () => resolve({ ...lastRead })));
+      const read = new Promise((resolve) => client.once("data", () => resolve({ ...currentRead() })));
       const idleMs = monotonicMs();
       await sleep(20);
       hasClosed(client);

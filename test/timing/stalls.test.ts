@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { monotonicMs } from "../../node/timing/clock.ts";
 import {
-  asleepUntilMs,
+  lastSleepEndMs,
   mayHaveWaitedMs,
   noteArrival,
   notedNowMs,
@@ -109,7 +109,7 @@ it("a sleep that outlasts the timer is a pause, unless a wait for a core must ha
     runQueueMs += 25;
     notedNowMs();
     stop();
-    return Math.round(asleepUntilMs - fromMs);
+    return Math.round(lastSleepEndMs() - fromMs);
   };
   assert.deepEqual([certainSleepMs(0), certainSleepMs(25)], [35, 0]);
 });

@@ -13,16 +13,9 @@ import {
   STARVED,
 } from "../../metrics/series/series.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
-import { monotonicMs } from "../../timing/clock.ts";
-import { hasKernelTimestamps, lastRead, receivingMsOf } from "../../timing/receive-times.ts";
-import {
-  mayHaveWaitedMs,
-  MIN_STALL_MS,
-  noteWork,
-  PROMPT_MS,
-  stalledBetween,
-  stalledUntilMs,
-} from "../../timing/stalls.ts";
+import { hasKernelTimestamps, receivingMsOf } from "../../timing/receive-times.ts";
+import { mayHaveWaitedMs, MIN_STALL_MS, notedNowMs, PROMPT_MS, stalledBetween } from "../../timing/stalls.ts";
+import { type AddedTime, addedTimeOf, type End } from "./added-time.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** A process that is always busy and gets less than this is starved. With more, it is merely too small for its load. */
@@ -30,8 +23,13 @@ const STARVED_CORES = 0.25;
 /** A starved process also sees pauses for this part of the time, which ordinary scheduling stays below. */
 const MIN_STARVED_PAUSES = 0.1;
 
-/** If a request has left within this time, all of that counts as the generator's own work. */
-const MAX_SENDING_WORK_MS = 2 * MIN_STALL_MS;
+const SERIES: readonly (readonly [keyof AddedTime, string])[] = [
+  ["toSetupMs", ADDED_TO_SETUP],
+  ["toArrivalMs", ADDED_TO_ARRIVAL],
+  ["toDurationMs", ADDED_DELAY],
+  ["toAnyMs", ADDED_TO_ANY],
+];
+const NO_END: End = { durationMs: 0, earlyMs: 0, lateMs: 0, blockedMs: 0 };
 
 /** A child process's measurements of itself for one batch of results (child/contract.ts). */
 interface ProcessPeriod {
@@ -40,13 +38,6 @@ interface ProcessPeriod {
   readonly cpuMs: number;
   readonly addedMs?: readonly number[];
   readonly pausesMs?: readonly number[];
-}
-
-/** What may have delayed the end of a response: its read, other bytes behind it, and a target that had to wait. */
-interface EndDelays {
-  readonly lateMs: number;
-  readonly ifFollowedMs: number;
-  readonly blockedMs: number;
 }
 
 const all = new WeakMap<Recorder, OwnDelays>();
@@ -70,53 +61,45 @@ export class OwnDelays {
 
   /** Call this as soon as an exchange has ended. `durationMs` is the part of it that counts as its duration. */
   onExchange(exchange: Exchange, durationMs: number): void {
-    const { startMs, writtenMs, firstByteMs, endMs, error } = exchange;
-    const read = endMs === lastRead.receivedMs ? lastRead : null;
-    const awaitedRead = firstByteMs > 0 && error === null;
-    if (read?.unread || !awaitedRead) this.#recordReadDelay(read === null ? 0 : read.readMs - endMs);
-    if (awaitedRead && read === null) noteWork(monotonicMs());
+    const { startMs, writtenMs, firstByteMs, endMs, endDoubt, error } = exchange;
+    const hasResponse = firstByteMs > 0 && error === null;
+    if (endDoubt?.isOfKernel || !hasResponse) this.#recordReadDelay(endDoubt ? endDoubt.readMs - endMs : 0);
+    if (hasResponse && !endDoubt) notedNowMs();
 
-    // The end may be `lateMs` late. If other bytes turn out to follow the response, the time of its end was theirs.
-    const waitedMs = awaitedRead ? endMs - Math.max(startMs, writtenMs) : 0;
-    const lateMs = Math.min(waitedMs, read?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs));
-    const ifFollowedMs = Math.max(lateMs, Math.min(waitedMs, read?.doubtMs ?? 0));
-    const blockedMs = read?.unread?.endResponse() ?? 0;
+    // A response cannot have arrived before its request was written.
+    const waitedMs = hasResponse ? Math.max(0, endMs - Math.max(startMs, writtenMs)) : 0;
+    const lateMs = Math.min(waitedMs, endDoubt?.lateMs ?? mayHaveWaitedMs(writtenMs, endMs));
+    const ifFollowedMs = Math.min(waitedMs, endDoubt?.ifFollowedMs ?? lateMs);
+    const blockedMs = endDoubt?.blockedMs ?? 0;
 
     // Most requests have no delay to report, which a rough sum shows at less cost.
     const { setup, sentByMs = 0, firstByteDoubtMs = 0, eventDoubtMs = 0 } = exchange;
     const sendingMs = Math.max(startMs, writtenMs, sentByMs) - startMs;
     if (!setup && sendingMs + firstByteDoubtMs + eventDoubtMs + blockedMs + ifFollowedMs < MIN_STALL_MS) return;
-    this.#recordAdded(exchange, durationMs, { lateMs, ifFollowedMs, blockedMs });
+    const earlyMs = hasResponse && endMs > firstByteMs ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
+    this.#recordAdded(exchange, { durationMs, earlyMs, lateMs, blockedMs }, ifFollowedMs);
   }
 
-  #recordAdded(exchange: Exchange, durationMs: number, { lateMs, ifFollowedMs, blockedMs }: EndDelays): void {
-    const { firstByteMs, endMs, error } = exchange;
-    const inSetupMs = addedToSetupOf(exchange);
-    const untilSentMs = addedUntilSent(exchange, endMs - durationMs, inSetupMs);
-    const toDurationMs = blockedMs + untilSentMs;
-    // A late end adds to the duration, and to the receiving phase, which starts early by the doubt about the first byte.
-    const hasReceiving = error === null && firstByteMs > 0 && endMs > firstByteMs;
-    const earlyMs = hasReceiving ? receivingMsOf(exchange) - (endMs - firstByteMs) : 0;
-    const toEitherMs = Math.max(toDurationMs, blockedMs + earlyMs);
-    const toArrivalMs = addedToArrivalsOf(exchange, inSetupMs);
-    // Sending and waiting together are the time to the first byte.
-    const beforeEndMs = Math.max(toArrivalMs, untilSentMs + (exchange.firstByteDoubtMs ?? 0));
-
-    this.#add(ADDED_TO_SETUP, inSetupMs);
-    this.#add(ADDED_TO_ARRIVAL, toArrivalMs);
-    this.#addNowOrIfFollowed(ADDED_DELAY, toDurationMs + lateMs, Math.min(durationMs, toDurationMs + ifFollowedMs));
-    this.#addNowOrIfFollowed(
-      ADDED_TO_ANY,
-      Math.max(beforeEndMs, toEitherMs + lateMs),
-      Math.max(beforeEndMs, Math.min(durationMs, toEitherMs + ifFollowedMs)),
-    );
+  /**
+   * A request is recorded only once in a series, so it gets the bound for the case that other bytes follow it. If only that
+   * case makes it worth reporting, it is recorded when they do.
+   */
+  #recordAdded(exchange: Exchange, end: End, ifFollowedMs: number): void {
+    const alone = addedTimeOf(exchange, end, stalledBetween);
+    const isFinal = ifFollowedMs === end.lateMs;
+    const most = isFinal ? alone : addedTimeOf(exchange, { ...end, lateMs: ifFollowedMs }, stalledBetween);
+    for (const [key, metric] of SERIES) if (alone[key] >= MIN_STALL_MS) this.#add(metric, most[key]);
+    if (isFinal) return;
+    exchange.endDoubt!.onFollowed = () => {
+      for (const [key, metric] of SERIES) if (alone[key] < MIN_STALL_MS) this.#add(metric, most[key]);
+    };
   }
 
   /** Call this for a stream that is still open when its iteration is interrupted. */
   onOpenStream(exchange: Exchange): void {
-    const addedMs = addedToArrivalsOf(exchange, addedToSetupOf(exchange));
-    this.#add(ADDED_TO_ARRIVAL, addedMs);
-    this.#add(ADDED_TO_ANY, addedMs);
+    const { toArrivalMs } = addedTimeOf(exchange, NO_END, stalledBetween);
+    this.#add(ADDED_TO_ARRIVAL, toArrivalMs);
+    this.#add(ADDED_TO_ANY, toArrivalMs);
   }
 
   /**
@@ -147,25 +130,7 @@ export class OwnDelays {
 
   /** Records the most that the generator can have added to a time of one request. */
   #add(metric: string, addedMs: number): void {
-    if (addedMs >= MIN_STALL_MS) this.#observe(metric, addedMs);
-  }
-
-  /** A request is recorded only once, so it gets `ifFollowedMs` even if `aloneMs` is already enough to report it. */
-  #addNowOrIfFollowed(metric: string, aloneMs: number, ifFollowedMs: number): void {
-    if (ifFollowedMs < MIN_STALL_MS) return;
-    if (aloneMs >= MIN_STALL_MS) this.#observe(metric, ifFollowedMs);
-    else this.#observeIfFollowed(metric, ifFollowedMs);
-  }
-
-  #observeIfFollowed(metric: string, addedMs: number): void {
-    const earlier = lastRead.ifFollowed;
-    lastRead.ifFollowed = () => {
-      earlier?.();
-      this.#observe(metric, addedMs);
-    };
-  }
-
-  #observe(metric: string, addedMs: number): void {
+    if (addedMs < MIN_STALL_MS) return;
     const slot = this.#addedSlots.getOrInsertComputed(metric, () => this.#intern(metric));
     this.#series.observe(slot, addedMs);
   }
@@ -185,39 +150,4 @@ export class OwnDelays {
   #intern(metric: string): number {
     return this.#series.intern({ metric, tags: [] }, "trend");
   }
-}
-
-function addedToSetupOf({ startMs, setup }: Exchange): number {
-  if (!setup) return 0;
-  const fromMs = startMs + setup.blockedMs;
-  return setup.addedMs ?? stalledBetween(fromMs, fromMs + setup.connectingMs + setup.tlsMs);
-}
-
-/** Returns what the generator may have added from `fromMs` until the request had left. */
-function addedUntilSent(exchange: Exchange, fromMs: number, inSetupMs: number): number {
-  const { startMs, setup } = exchange;
-  if (!setup) return addedToSending(exchange, fromMs);
-  const connectMs = startMs + setup.blockedMs;
-  const readyMs = connectMs + setup.connectingMs + setup.tlsMs;
-  // A plan's duration begins before the setup, and a script's after it.
-  const sinceMs = Math.max(0, Math.min(inSetupMs, readyMs - fromMs));
-  return stalledBetween(fromMs, connectMs) + sinceMs + addedToSending(exchange, Math.max(fromMs, readyMs));
-}
-
-/**
- * Work that is too short for a stall still adds to the other delays. But a long sending may be a wait for the target, and
- * so may one without a response, which ends with a broker's acknowledgement.
- */
-function addedToSending({ writtenMs, sentByMs = 0, firstByteMs }: Exchange, fromMs: number): number {
-  const sentMs = Math.max(writtenMs, sentByMs);
-  if (firstByteMs > 0 && sentMs - fromMs < MAX_SENDING_WORK_MS) return Math.max(0, sentMs - fromMs);
-  return stalledUntilMs > fromMs ? stalledBetween(fromMs, sentMs) : 0;
-}
-
-/** Returns the doubt about the times of a first byte and of events, with the delay until the request had left. */
-function addedToArrivalsOf(exchange: Exchange, inSetupMs: number): number {
-  const { startMs, writtenMs, endMs, firstByteDoubtMs = 0, eventDoubtMs } = exchange;
-  // The time to a first event includes connecting, and the wait for a first byte does not.
-  const fromMs = eventDoubtMs === undefined ? writtenMs || endMs : startMs;
-  return addedUntilSent(exchange, fromMs, inSetupMs) + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
 }

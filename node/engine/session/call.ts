@@ -6,7 +6,6 @@ import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from
 import { Repeated } from "../../protocols/http/last-exchange.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { lastRead } from "../../timing/receive-times.ts";
 import { mayHaveWaitedMs } from "../../timing/stalls.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { TargetWatch } from "../recording/target-watch.ts";
@@ -238,6 +237,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   #finish(exchange: Exchange): void {
     const operation = this.#operation!;
+    // The VU goes on from when the thread saw the end, which can be later than the response's arrival.
+    const seenMs = exchange.endDoubt?.readMs ?? monotonicMs();
     if (exchange.error === null) this.#answers.add(exchange.endMs - exchange.startMs);
     const isFailed = this.#record(exchange);
     this.#context.observer?.onResponse(operation, exchange, isFailed);
@@ -246,8 +247,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       operation.evaluation.evaluate(exchange, this);
       this.#exchange = null;
     }
-    // The VU goes on from the read, which can be later than the response's arrival.
-    this.#clear().onDone(Math.max(exchange.endMs, lastRead.readMs), exchange);
+    this.#clear().onDone(Math.max(exchange.endMs, seenMs), exchange);
   }
 
   onCheck(index: number, passed: boolean): void {

@@ -5,6 +5,7 @@ import type { Network } from "../../net/network.ts";
 import type { Peer } from "../../net/socket.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
 import type { MessageSettings } from "../../plan/types.ts";
+import type { EndDoubt } from "../../timing/receive-times.ts";
 import type { Body } from "./request-body.ts";
 
 /** Options for sending an HTTP request. An absent option takes the default of the plan's HTTP settings. */
@@ -172,6 +173,8 @@ export interface Exchange {
   readonly eventDoubtMs?: number | undefined;
   /** The time at which the response ended or the request failed. */
   readonly endMs: number;
+  /** It is absent if `endMs` is not the time of a read, as that of a timeout or a close is not. */
+  readonly endDoubt?: EndDoubt | undefined;
   /**
    * Byte counts include headers and framing, but not TLS overhead. They cover all attempts if a connection was lost or
    * a redirect was followed.

@@ -99,6 +99,10 @@ export class GrpcExchange implements Exchange {
     return this.http.endMs;
   }
 
+  get endDoubt(): Exchange["endDoubt"] {
+    return this.http.endDoubt;
+  }
+
   get bytesSent(): number {
     return this.http.bytesSent;
   }

@@ -7,8 +7,8 @@ import type { ErrorKind } from "../../metrics/results.ts";
 import type { Peer } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../timing/deadlines.ts";
-import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../timing/receive-times.ts";
-import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../timing/stalls.ts";
+import { type EndDoubt, endResponse, receivedMs, sentByMs } from "../../timing/receive-times.ts";
+import { hasStalledSince, MIN_STALL_MS, noteWork, stalledBetween } from "../../timing/stalls.ts";
 import { beforeEventMs } from "../../timing/turns.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
@@ -30,6 +30,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   firstByteMs = 0;
   firstByteDoubtMs = 0;
   endMs = 0;
+  endDoubt: EndDoubt | undefined = undefined;
   bytesSent = 0;
   traceId: string | undefined = undefined;
   bytesReceived = 0;
@@ -151,34 +152,28 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   beginResponse(latestMs: number, doubtMs: number): void {
     this.firstByteMs = latestMs;
     this.firstByteDoubtMs = Math.max(0, Math.min(doubtMs, latestMs - Math.max(this.startMs, this.writtenMs)));
-    if (stalledUntilMs <= this.writtenMs) return;
+    if (!hasStalledSince(this.writtenMs)) return;
     this.sentByMs = Math.min(this.sentByMs || latestMs, latestMs);
     // A stall that came after the request had left has added nothing, and the kernel can tell roughly when that was.
     if (stalledBetween(this.writtenMs, this.sentByMs) >= MIN_STALL_MS)
       this.sentByMs = Math.min(this.sentByMs, sentByMs());
   }
 
-  /**
-   * Ends the call successfully once the complete response has arrived. `isShared` says that other bytes may have followed
-   * it on its connection, so that `endMs` may be their time.
-   */
-  succeed(endMs: number, isShared = false): void {
+  /** Ends the call successfully once the complete response has arrived. `endDoubt` is that of the read that gave `endMs`. */
+  succeed(endMs: number, endDoubt?: EndDoubt): void {
     // A stalled thread reads before it looks for timeouts, so it can find a response that came too late.
-    const isOfRead = endMs === lastRead.receivedMs;
-    const earliestMs = endMs - (isShared ? lastRead.doubtMs : lastRead.lateMs);
-    const isLate = isOfRead && lastRead.unread !== null && earliestMs - this.startMs > this.request.timeoutMs;
+    const isLate = endDoubt?.isOfKernel === true && endMs - endDoubt.lateMs - this.startMs > this.request.timeoutMs;
     if (isLate) return this.fail(TIMED_OUT.waiting);
-    if (!this.settle(null, endMs)) return;
+    if (!this.settle(null, endMs, endDoubt)) return;
     this.#body?.complete();
     if (this.request.compactsBody === true) this.bodyText = this.#body?.compact() ?? null;
     this.#sink.onSettled(this);
-    if (isShared && isOfRead) noteLaterBytes();
     // Do not recycle a redirect's body, because the failure report quotes it if following the redirect fails.
     if (this.request.borrowsBody === true && this.status < 300) this.#body?.recycle();
   }
 
   fail(errorDetail: ErrorDetail): void {
-    if (!this.settle(errorDetail.kind)) return;
+    if (!this.settle(errorDetail.kind, receivedMs(), endResponse())) return;
     this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : errorDetail;
     this.#sink.onSettled(this);
   }
@@ -214,13 +209,14 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   }
 
   /** Ends the call without calling `Sink.onSettled`. Returns false if the call had already ended. */
-  protected settle(kind: ErrorKind | null, endMs = receivedMs()): boolean {
+  protected settle(kind: ErrorKind | null, endMs = receivedMs(), endDoubt?: EndDoubt): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;
     this.error = kind;
     // A stalled thread notices a timeout late, and a message can have arrived before the call that takes it began.
     const latestMs = kind === "timeout" ? this.startMs + this.request.timeoutMs : endMs;
     this.endMs = Math.max(this.startMs, Math.min(endMs, latestMs));
+    if (this.endMs === endMs) this.endDoubt = endDoubt;
     // A retry that found no connection was written once, and a script gives no duration to a request that never was.
     if (this.isRetry) this.writtenMs ||= this.endMs;
     // The target can respond before it has the whole request.

@@ -62,6 +62,10 @@ export abstract class LastExchange implements Exchange {
     return this.last?.endMs ?? this.startMs;
   }
 
+  get endDoubt(): Exchange["endDoubt"] {
+    return this.last?.endDoubt;
+  }
+
   get bytesSent(): number {
     return this.last?.bytesSent ?? 0;
   }

@@ -21,7 +21,7 @@ import {
 } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { Deadlines } from "../../timing/deadlines.ts";
-import { SocketReads, takenBytesOf } from "../../timing/receive-times.ts";
+import { type EndDoubt, SocketReads, takenBytesOf } from "../../timing/receive-times.ts";
 import { beforeEventMs } from "../../timing/turns.ts";
 import { ConnectTimings } from "../contract/connect-timings.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
@@ -316,9 +316,9 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
   onResponseEnd(): void {
     this.#isComplete = true;
     // The end of a response without a length is the end of the connection, which has no timestamp.
-    this.succeed(
-      this.#connection.socket?.readableEnded === false ? this.#connection.reads.latest.receivedMs : monotonicMs(),
-    );
+    if (this.#connection.socket?.readableEnded !== false) return this.succeed(monotonicMs());
+    const read = this.#connection.reads.latest;
+    this.succeed(read.receivedMs, read.endResponse());
   }
 
   onResponseError(_controller: unknown, error: Error): void {
@@ -333,8 +333,8 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
   }
 
   /** Also counts the bytes, and gives up the connection. Only a complete response leaves it fit for another request. */
-  protected override settle(kind: ErrorKind | null, endMs?: number): boolean {
-    if (!super.settle(kind, endMs)) return false;
+  protected override settle(kind: ErrorKind | null, endMs?: number, endDoubt?: EndDoubt): boolean {
+    if (!super.settle(kind, endMs, endDoubt)) return false;
     const { socket, peer } = this.#connection;
     this.peer = peer;
     if (socket !== null && this.writtenMs > 0) {

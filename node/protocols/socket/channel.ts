@@ -6,7 +6,7 @@ import { errorOf } from "../../metrics/errors/outcome.ts";
 import type { Renewable } from "../../net/address-book.ts";
 import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import { doubtMs, endResponse, receivedMs } from "../../timing/receive-times.ts";
 import type { ConnectTimings } from "../contract/connect-timings.ts";
 import type { PreparedRequest, Setup } from "../contract/driver.ts";
 import type { Carrier, MessageCall } from "./call.ts";
@@ -175,7 +175,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     }
     if (call?.request.message?.awaitsReply === true) this.#device.backoff.succeed();
     if (this.#isRetired) this.end();
-    call?.succeed(receivedMs(), true);
+    call?.succeed(receivedMs(), endResponse(true));
   }
 
   onRejected(errorDetail: ErrorDetail): void {

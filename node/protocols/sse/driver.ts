@@ -3,7 +3,7 @@
 
 import { type ErrorDetail, errorDetail, timedOut } from "../../metrics/errors/error-details.ts";
 import type { SseSettings } from "../../plan/protocols/sse.ts";
-import { doubtMs, intervalStartMs, receivedMs } from "../../timing/receive-times.ts";
+import { doubtMs, endResponse, intervalStartMs, receivedMs } from "../../timing/receive-times.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, MAX_EVENT_CHARS, type ServerEvent } from "./event-parser.ts";
@@ -49,6 +49,7 @@ class Stream extends LastExchange implements Call, Sink {
   #eventMs = 0;
   #eventDoubtMs = 0;
   #completedMs: number | null = null;
+  #completedDoubt: Exchange["endDoubt"];
   #matched = 0;
   /** With `read: all`, this is the data of all events so far. */
   #all: string | null = null;
@@ -77,6 +78,10 @@ class Stream extends LastExchange implements Call, Sink {
 
   override get endMs(): number {
     return this.#completedMs ?? super.endMs;
+  }
+
+  override get endDoubt(): Exchange["endDoubt"] {
+    return this.#completedMs === null ? super.endDoubt : this.#completedDoubt;
   }
 
   override get body(): Buffer {
@@ -204,6 +209,7 @@ class Stream extends LastExchange implements Call, Sink {
   #complete(error: ErrorDetail | null): void {
     this.#state = "complete";
     this.#completedMs = receivedMs();
+    this.#completedDoubt = endResponse();
     this.errorDetail = error;
     queueMicrotask(() => {
       if (this.#state === "over") return;

@@ -5,7 +5,7 @@ import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-detail
 import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Deadlines } from "../../timing/deadlines.ts";
-import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import { doubtMs, endResponse, receivedMs } from "../../timing/receive-times.ts";
 import type { ConnectTimings } from "../contract/connect-timings.ts";
 import type { Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { HttpCall } from "../http/call.ts";
@@ -151,7 +151,7 @@ export class Opening implements Opener, Carrier {
     }
     this.#owner.onNotOpened(cause);
     // As with HTTP, an error status is a response, which the step may even expect.
-    if (isErrorStatus) call.succeed(receivedMs());
+    if (isErrorStatus) call.succeed(receivedMs(), endResponse());
     else call.fail(cause);
   }
 

@@ -11,7 +11,7 @@ import {
 import { errorOf } from "../../metrics/errors/outcome.ts";
 import type { WsSettings } from "../../plan/protocols/ws.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import { doubtMs, endResponse, receivedMs } from "../../timing/receive-times.ts";
 import type { DriverSeries, PreparedRequest } from "../contract/driver.ts";
 import { startOf } from "../contract/request-body.ts";
 import { Backoff } from "../socket/backoff.ts";
@@ -241,7 +241,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     const nowMs = receivedMs();
     call.status = SWITCHING_PROTOCOLS;
     if (call.firstByteMs === 0 && call.request.message!.awaitsReply) call.beginResponse(nowMs, doubtMs());
-    call.succeed(nowMs, true);
+    call.succeed(nowMs, endResponse(true));
   }
 
   #fail(error: ErrorDetail): void {

@@ -5,7 +5,7 @@ import type { TargetGuard } from "../../net/guard.ts";
 import { endpointOf } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { Deadlines } from "../../timing/deadlines.ts";
-import { receivedMs } from "../../timing/receive-times.ts";
+import { endResponse, receivedMs } from "../../timing/receive-times.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../contract/driver.ts";
 import { MAX_POOLS } from "../http/limits.ts";
 import { serverNameOf } from "../http/virtual-host.ts";
@@ -103,7 +103,7 @@ export class WsDriver implements Driver {
       onOpened(connection) {
         connection.listener = adopter;
         adopter.adopt(connection, releaseOf(held, adopter));
-        call.succeed(receivedMs());
+        call.succeed(receivedMs(), endResponse());
       },
       onNotOpened() {
         held.delete(adopter);

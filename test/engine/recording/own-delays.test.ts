@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { addedTimeOf } from "../../../node/engine/recording/added-time.ts";
 import { OwnDelays } from "../../../node/engine/recording/own-delays.ts";
 import {
   ADDED_DELAY,
@@ -12,8 +13,9 @@ import {
   PAUSE,
   STARVED,
 } from "../../../node/metrics/series/series.ts";
-import { lastRead } from "../../../node/timing/receive-times.ts";
-import { noteWork } from "../../../node/timing/stalls.ts";
+import { Read } from "../../../node/timing/receive-times.ts";
+import { noteWork, stalledBetween } from "../../../node/timing/stalls.ts";
+import { forSeeds } from "../../support/random.ts";
 
 // The only stall lasts from 100 to 110 ms after a time that the real clock never reaches.
 const BASE_MS = 1e12;
@@ -39,10 +41,11 @@ function record({
 }) {
   const { delays, valuesOf } = setUp();
   const [startMs, writtenMs, sentByMs, endMs] = [start, written, sentBy, end].map((ms) => BASE_MS + ms);
-  const punctual = { readMs: endMs, lateMs: 0, doubtMs: 0, unread: null, ifFollowed: null };
-  Object.assign(lastRead, punctual, { receivedMs: read === null ? 0 : endMs }, read);
-  delays.onExchange({ startMs, writtenMs, sentByMs, firstByteMs: endMs, endMs, error: null, ...more }, duration);
-  return valuesOf;
+  const ending = Object.assign(new Read(), { readMs: endMs }, read);
+  const endDoubt = read === null ? undefined : ending.endResponse();
+  const times = { startMs, writtenMs, sentByMs, firstByteMs: endMs, endMs, endDoubt };
+  delays.onExchange({ ...times, error: null, ...more }, duration);
+  return Object.assign(valuesOf, { follow: () => ending.noteLaterBytes() });
 }
 
 const unread = (ms) => ({ endResponse: () => ms });
@@ -85,7 +88,7 @@ for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
 test("a doubtful end is reported once other bytes turn out to follow the response", () => {
   const valuesOf = record({ read: { doubtMs: 6 } });
   assert.deepEqual(valuesOf(ADDED_DELAY), []);
-  lastRead.ifFollowed();
+  valuesOf.follow();
   assert.deepEqual([ADDED_DELAY, ADDED_TO_ANY].map(valuesOf), [[6], [6]]);
 });
 
@@ -95,7 +98,7 @@ test("short work before the write and a small doubt add up in the time to the fi
 
 test("a request with a doubtful first byte and a doubtful end is counted once", () => {
   const valuesOf = record({ firstByteDoubtMs: 3, read: { doubtMs: 6 } });
-  lastRead.ifFollowed();
+  valuesOf.follow();
   assert.deepEqual([ADDED_DELAY, ADDED_TO_ANY].map(valuesOf), [[6], [6]]);
 });
 
@@ -117,4 +120,32 @@ test("a child is starved only if it is always busy, gets little CPU and sees pau
     return valuesOf(STARVED);
   });
   assert.deepEqual(starved, [[700], [], [], []]);
+});
+
+test("no bound of 2 ms or more goes unreported, and a later end never lowers one", () => {
+  let reported = 0;
+  forSeeds(2000, (random) => {
+    const upTo = (ms) => (random.next() < 0.4 ? 0 : random.integer(0, 8 * ms) / 8);
+    const start = 96 + upTo(16);
+    const written = start + upTo(2);
+    const [sentBy, end] = [written + upTo(2), written + 5 + upTo(10)];
+    const [lateMs, blockedMs, firstByteDoubtMs] = [upTo(2), upTo(1), upTo(2)];
+    const read = { lateMs, unread: unread(blockedMs) };
+    const valuesOf = record({ start, written, sentBy, end, firstByteDoubtMs, read });
+
+    const [startMs, writtenMs, sentByMs, endMs] = [start, written, sentBy, end].map((ms) => BASE_MS + ms);
+    const instants = { startMs, writtenMs, sentByMs, firstByteMs: endMs, firstByteDoubtMs, endMs };
+    const [added, later] = [lateMs, lateMs + 1].map((ms) =>
+      addedTimeOf(instants, { durationMs: end - start, earlyMs: 0, lateMs: ms, blockedMs }, stalledBetween),
+    );
+    const expected = [added.toDurationMs, added.toArrivalMs, added.toAnyMs].map((ms) => (ms >= 2 ? [ms] : []));
+    assert.deepEqual([ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_ANY].map(valuesOf), expected);
+    assert.ok(Object.keys(added).every((key) => later[key] >= added[key]));
+    reported += valuesOf(ADDED_TO_ANY).length;
+  });
+  assert.ok(reported > 200 && reported < 1800, `${reported} requests were reported`);
+});
+
+test("a time that is no number is a bug, and does not pass as exact", () => {
+  assert.throws(() => record({ setup: { ...setup, tlsMs: Number.NaN } }), /every bound is a number/);
 });

@@ -13,7 +13,7 @@ import { errorOf } from "../../../metrics/errors/outcome.ts";
 import type { Renewable } from "../../../net/address-book.ts";
 import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
-import { lastRead, type Read, receivedMs, takenBytesOf, withRead } from "../../../timing/receive-times.ts";
+import { doubtMs, type EndDoubt, endResponse, receivedMs, takenBytesOf } from "../../../timing/receive-times.ts";
 import { watchWrite } from "../../../timing/turns.ts";
 import { ConnectTimings } from "../../contract/connect-timings.ts";
 import { writePieces } from "../../contract/request-body.ts";
@@ -48,7 +48,7 @@ export interface ConnectionOwner {
 interface Finishing {
   readonly call: Http1Call;
   readonly endMs: number;
-  readonly read: Read;
+  readonly endDoubt: EndDoubt | undefined;
   readonly timer: NodeJS.Timeout;
 }
 
@@ -231,11 +231,11 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   /** Reports an early response once nothing more of its request is sent, because the caller may then change the body. */
   #finishUpload(): void {
     if (this.#finishing === null) return;
-    const { call, endMs, read, timer } = this.#finishing;
+    const { call, endMs, endDoubt, timer } = this.#finishing;
     clearTimeout(timer);
     this.#finishing = null;
     if (!this.isClosed) this.#owner.hasRoom(this);
-    withRead(read, () => call.succeed(endMs));
+    call.succeed(endMs, endDoubt);
   }
 
   /** Corks the socket, so that all requests of the current tick go out in one write. */
@@ -269,7 +269,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
 
   #begin(call: Http1Call, nowMs: number): void {
     this.#isReadingResponse = true;
-    call.beginResponse(nowMs, lastRead.doubtMs);
+    call.beginResponse(nowMs, doubtMs());
     this.idle.onResponse(Math.max(0, nowMs - call.writtenMs));
     this.#parser.begin(call, call.request.method, call.keepsHead);
   }
@@ -277,6 +277,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   /** Finishes a response. The connection is released before `call.succeed`, so that the next request can reuse it. */
   #complete(call: Http1Call, nowMs: number, isMore: boolean): void {
     const { persists, keepAliveSeconds } = this.#parser;
+    const endDoubt = endResponse(isMore);
     this.#isReadingResponse = false;
     // Unlike `shift`, `pop` is compiled inline and keeps the array's memory for the next request.
     if (this.#calls.length === 1) this.#calls.pop();
@@ -301,10 +302,10 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
       else this.#owner.hasRoom(this);
     } else {
       const timer = setTimeout(() => this.abandon(call), FINISH_UPLOAD_MS);
-      this.#finishing = { call, endMs: nowMs, read: lastRead, timer };
+      this.#finishing = { call, endMs: nowMs, endDoubt, timer };
       return;
     }
-    call.succeed(nowMs, isMore);
+    call.succeed(nowMs, endDoubt);
   }
 
   /**

@@ -8,7 +8,7 @@ import type { Renewable } from "../../../net/address-book.ts";
 import { type Peer, type Endpoint, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
 import { WriteBacklog } from "../../../net/write-backlog.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
-import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
+import { doubtMs, endResponse, receivedMs } from "../../../timing/receive-times.ts";
 import { ConnectTimings } from "../../contract/connect-timings.ts";
 import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -224,7 +224,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
       return this.#streams.wasOpened(stream);
     }
     call.bytesReceived += sizeBytes;
-    if (call.firstByteMs === 0) call.beginResponse(this.#readMs, lastRead.doubtMs);
+    if (call.firstByteMs === 0) call.beginResponse(this.#readMs, doubtMs());
     this.idle.onResponse(Math.max(0, this.#readMs - call.writtenMs));
     const errorDetail = call.onFields(list, isEnd);
     if (errorDetail !== null) this.#failStream(call, errorDetail);
@@ -409,7 +409,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const isShared = this.#streams.size > 0;
     if (this.isRetired || this.#waiting.length > 0) this.#advance();
     else this.#owner.hasRoom(this);
-    call.succeed(this.#readMs, isShared);
+    call.succeed(this.#readMs, endResponse(isShared));
   }
 
   /** Fails a malformed or oversized response by resetting its stream. The connection stays open. */

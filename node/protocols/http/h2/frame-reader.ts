@@ -1,7 +1,7 @@
 // Parses HTTP/2 frames from input that may be split at any byte. DATA payloads are passed on as they arrive, and other
 // frames are reassembled first.
 
-import { noteLaterBytes } from "../../../timing/receive-times.ts";
+import { currentRead } from "../../../timing/receive-times.ts";
 import {
   DATA,
   FRAME_SIZE_ERROR,
@@ -91,7 +91,7 @@ export class FrameReader {
 
   /** Processes a complete frame header. The payload starts at offset `next` of the input. */
   #begin(header: Buffer, at: number, next: number): number {
-    noteLaterBytes();
+    currentRead()?.noteLaterBytes();
     const length = (header[at]! << 16) | (header[at + 1]! << 8) | header[at + 2]!;
     if (length > DEFAULT_MAX_FRAME_BYTES) return this.#fail(FRAME_SIZE_ERROR);
     this.#type = header[at + 3]!;

@@ -9,7 +9,7 @@ import { runInNewContext } from "node:vm";
 import type { Exchange, HttpOptions } from "../../../../node/protocols/contract/driver.ts";
 import type { Http1Call } from "../../../../node/protocols/http/h1/call.ts";
 import { FINISH_UPLOAD_MS } from "../../../../node/protocols/http/h1/limits.ts";
-import { lastRead } from "../../../../node/timing/receive-times.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { holdClock, timeOutWhen } from "../../../support/held-clock.ts";
 import { clientOf, listen, OK, onRequest, READY, requestTo } from "./servers.ts";
 
@@ -209,12 +209,13 @@ describe("a connection", () => {
     using client = clientOf();
     const [answered, reported] = [Promise.withResolvers(), Promise.withResolvers()];
     const upload = { method: "POST", body: Buffer.alloc(32 * 1024 * 1024), onHead: answered.resolve };
-    const onSettled = ({ endMs }: Exchange) => reported.resolve(lastRead.receivedMs - endMs);
+    const onSettled = ({ endDoubt }: Exchange) => reported.resolve(endDoubt!.readMs);
     client.send(requestTo(target.origin, upload), { ...READY, onSettled });
     await answered.promise;
+    const answeredMs = monotonicMs();
     assert.equal((await client.settle(requestTo(target.origin))).status, 200);
     sockets[0]!.resume();
-    assert.equal(await reported.promise, 0);
+    assert.ok((await reported.promise) <= answeredMs);
   });
 
   for (const rest of ["reads", "ignores", "ignores until the timeout", "resets"]) {
