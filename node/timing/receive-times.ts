@@ -210,6 +210,8 @@ export class Read {
 
 let kernel: KernelTimestamps | null = null;
 const byFd = new Map<number, Unread>();
+/** These sockets are in `byFd`. Asking Node for a descriptor is a native call, which each request would pay for. */
+const watched = new WeakSet<Socket>();
 /** Node reads noted bytes in the same turn, or in the next if they were noted after its poll. */
 let notedInThisTurn: Unread[] = [];
 let notedInLastTurn: Unread[] = [];
@@ -333,9 +335,8 @@ let hasFoundClose = false;
  */
 export function hasClosed(socket: Socket): boolean | null {
   if (kernel === null) return null;
-  const fd = fdOf(socket);
-  if (!hasFoundClose && byFd.has(fd) && areAllOpen(kernel)) return false;
-  const isClosed = kernel.hasClosed(fd);
+  if (!hasFoundClose && watched.has(socket) && areAllOpen(kernel)) return false;
+  const isClosed = kernel.hasClosed(fdOf(socket));
   hasFoundClose ||= isClosed;
   return isClosed;
 }
@@ -391,7 +392,9 @@ export class SocketReads {
     const known = byFd.get(fd);
     const unread = known?.handle === handle ? known : kernel!.watch(fd) ? new Unread(handle) : null;
     this.latest.unread = unread;
-    if (unread !== null) byFd.set(fd, unread);
+    if (unread === null) return;
+    byFd.set(fd, unread);
+    watched.add(socket);
     // By the time of this event, a new socket may have the same number.
     socket.once("close", () => byFd.get(fd) === unread && byFd.delete(fd));
   }

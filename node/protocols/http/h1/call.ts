@@ -49,7 +49,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
 
   /** Returns the response's header names and values in the order received. */
   headers(): readonly string[] {
-    return headersOf(this.#head);
+    return this.#sharedHead?.headersOf(this.#head) ?? headersOf(this.#head);
   }
 
   statusLine(): string {

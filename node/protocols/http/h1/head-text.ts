@@ -65,6 +65,9 @@ export class SharedHead {
   /** The header names looked up so far. An array suffices, because the plan and this program ask for only a few. */
   readonly #names: string[] = [];
   readonly #values: (readonly string[])[] = [];
+  #headers: readonly string[] | null = null;
+  /** The index of the `content-length` value in `#headers`, or 0 if that value is more than its digits. */
+  #lengthAt = 0;
 
   /** The digits of the `content-length` value lie in `text` from `digitsFrom` to `digitsTo`. */
   constructor(text: string, digitsFrom: number, digitsTo: number) {
@@ -76,6 +79,24 @@ export class SharedHead {
   /** Returns the head with another `content-length`. This is cheap: V8 only joins the strings if the result is read. */
   textWith(contentLength: number): string {
     return this.#beforeLength + contentLength + this.#afterLength;
+  }
+
+  /** Returns what `headersOf` would for the head of one of the responses, without splitting it again. */
+  headersOf(text: string): readonly string[] {
+    if (this.#headers === null) {
+      this.#headers = split(this.text);
+      const at = 1 + this.#headers.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === "content-length");
+      this.#lengthAt = this.#headers[at] === this.#digitsIn(this.text) ? at : 0;
+    }
+    if (text === this.text) return this.#headers;
+    if (this.#lengthAt === 0) return headersOf(text);
+    const headers = this.#headers.slice();
+    headers[this.#lengthAt] = this.#digitsIn(text);
+    return headers;
+  }
+
+  #digitsIn(text: string): string {
+    return text.slice(this.#beforeLength.length, text.length - this.#afterLength.length);
   }
 
   valuesOf(name: string): readonly string[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { HeadCache } from "../../../../node/protocols/http/h1/head-cache.ts";
-import { valuesOf } from "../../../../node/protocols/http/h1/head-text.ts";
+import { headersOf, valuesOf } from "../../../../node/protocols/http/h1/head-text.ts";
 import { ResponseParser } from "../../../../node/protocols/http/h1/parser.ts";
 import { forSeeds } from "../../../support/random.ts";
 
@@ -37,6 +37,7 @@ function parse(cache: HeadCache, bytes: Buffer, from: number, cut: number) {
     head = parser.head;
     for (const name of parser.sharedHead === null ? [] : ["set-cookie", "server", "content-encoding", "set-cookie"])
       assert.deepEqual(parser.sharedHead.valuesOf(name), valuesOf(head, name), head);
+    if (parser.sharedHead !== null) assert.deepEqual(parser.sharedHead.headersOf(head), headersOf(head), head);
     return true;
   };
   parser.begin({ onHead, onData: () => true }, "GET", true);
@@ -61,4 +62,19 @@ it("a head that differs from the cached one only in its length is read as if it 
     }
   });
   assert.ok(hits > 1000, `${hits} hits`);
+});
+
+it("100 heads that differ only in their length are split once", (t) => {
+  const parser = new ResponseParser(new HeadCache());
+  const lengths = [];
+  const onHead = () => lengths.push(parser.sharedHead?.headersOf(parser.head)[3]) > 0;
+  // Only a split looks for folded lines.
+  const splits = t.mock.method(String.prototype, "replace").mock;
+  for (let length = 0; length <= 100; length++) {
+    const bytes = Buffer.from(HEADS[0](String(length)));
+    parser.begin({ onHead, onData: () => true }, "GET", true);
+    parser.parse(bytes, 0, bytes.length);
+  }
+  const count = splits.callCount();
+  assert.deepEqual([count, lengths.length, lengths.at(-1)], [1, 101, "100"]);
 });

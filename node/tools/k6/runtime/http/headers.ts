@@ -65,15 +65,34 @@ export function receivedText(value: string): string {
   return NOT_ASCII.test(value) ? Buffer.from(value, "latin1").toString() : value;
 }
 
-let lastReceived: readonly string[] = [];
-let lastHeaders: Record<string, string> | null = null;
+/** The headers of an earlier response, and their object once a second response has had the same names. */
+let known: readonly string[] = [];
+let knownObject: Record<string, string> | null = null;
+/** True if each of those headers has a property of its own, which is not so if a name is repeated or hidden. */
+let isOneToOne = false;
 
-/** The clients return the same list for repeated headers, and copying an object is faster than building it. */
+/** Responses mostly differ in a few values, and copying an object and setting those is faster than building it. */
 export function responseHeadersOf(received: readonly string[]): Record<string, string> {
-  if (received === lastReceived) return { ...(lastHeaders ??= objectOf(received)) };
-  lastReceived = received;
-  lastHeaders = null;
-  return objectOf(received);
+  if (!haveSameNames(received, known)) return builtAnew(received);
+  if (!isOneToOne && !areEqual(received, known)) return builtAnew(received);
+  const headers = { ...(knownObject ??= objectOf(known)) };
+  for (let i = 1; i < received.length; i += 2)
+    if (received[i] !== known[i]) headers[canonicalName(received[i - 1]!)] = receivedText(received[i]!);
+  return headers;
+}
+
+function haveSameNames(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i += 2) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+function builtAnew(received: readonly string[]): Record<string, string> {
+  known = received;
+  knownObject = null;
+  const headers = objectOf(received);
+  isOneToOne = 2 * Object.keys(headers).length === received.length;
+  return headers;
 }
 
 function objectOf(received: readonly string[]): Record<string, string> {

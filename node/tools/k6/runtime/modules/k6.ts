@@ -1,10 +1,11 @@
 // The module `k6`: check, fail, group, randomSeed and sleep.
 
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { GROUP_DURATION } from "../../../../metrics/series/series.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
 import { andThen, isAsyncFunction, isSuspended, suspend } from "../contract.ts";
 import { Response } from "../http/response.ts";
-import { ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";
+import { MAX_CACHED_GROUPS, ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";
 import { inContext } from "../vu/metric-context.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
@@ -87,6 +88,11 @@ function record(tags: TagSet, slot: number, name: string, value: unknown, result
   return passed;
 }
 
+/** V8 would have to copy and hash a newly joined path each time to find its tags. */
+const pathsIn = memoized(MAX_CACHED_GROUPS, (outer: string) =>
+  memoized(MAX_CACHED_GROUPS, (name: string) => `${outer}::${name}`),
+);
+
 function group(vu: Vu, name: string, callback: unknown): unknown {
   vu.tagsFor("Using group()");
   if (typeof callback !== "function") throw new TypeError("group() requires a callback as a second argument");
@@ -95,7 +101,7 @@ function group(vu: Vu, name: string, callback: unknown): unknown {
   if (isAsyncFunction(callback))
     throw new Error("group() does not support async functions as arguments without --features async-metric-context");
   const outer = vu.group;
-  vu.enterGroup(`${outer}::${name}`);
+  vu.enterGroup(pathsIn(outer)(name));
   const startMs = monotonicMs();
   const leave = (result: unknown): unknown => {
     const tags = vu.tagsFor("Using group()");

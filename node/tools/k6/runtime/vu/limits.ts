@@ -12,6 +12,9 @@ export const MAX_TAG_SETS = 20_000;
 /** A scenario caches this many parsed URLs in each thread. Further URLs are parsed again for each request. */
 export const MAX_CACHED_URLS = 4096;
 
+/** A thread caches the paths of this many groups within each of as many outer groups. Further ones are joined again. */
+export const MAX_CACHED_GROUPS = 64;
+
 /** A thread remembers the original positions of this many exceptions, because a source map is slow to search. */
 export const MAX_CACHED_ERRORS = 256;
 

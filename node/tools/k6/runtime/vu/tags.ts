@@ -109,6 +109,10 @@ export class TagSet {
   /** The `Operation` objects that record requests with these tags. */
   readonly operations: Operation[] = [];
   #next: Map<string, Map<string, TagSet>> | null = null;
+  /** The latest link of `#next` that was followed. A place in a script mostly adds the same tag again. */
+  #lastName = "";
+  #lastValue = "";
+  #lastSet: TagSet | null = null;
   #checkSlots: Map<string, number> | null = null;
   #metricSlots: Map<string, number> | null = null;
 
@@ -123,7 +127,12 @@ export class TagSet {
 
   /** Returns the set with one tag added or replaced. An empty value removes the tag, as thresholds treat that the same. */
   with(name: string, value: string): TagSet {
-    return this.#next?.get(name)?.get(value) ?? this.#link(name, value);
+    if (this.#lastSet !== null && name === this.#lastName && value === this.#lastValue) return this.#lastSet;
+    const set = this.#next?.get(name)?.get(value);
+    if (set === undefined) return this.#link(name, value);
+    this.#lastName = name;
+    this.#lastValue = value;
+    return (this.#lastSet = set);
   }
 
   /** Adds the tags that a script passed to a request, a check or a metric. */
