@@ -48,7 +48,7 @@ USER 0:0
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-venv \
   && rm -rf /var/lib/apt/lists/* \
   && python3 -m venv /opt/locust && /opt/locust/bin/pip install --no-cache-dir "${LOCUST}"
-# Compiled packages cannot travel with a run. Add them with --build-arg REQUIREMENTS="$(cat requirements.txt)".
+# Compiled packages without a wheel cannot travel with a run. Add them with --build-arg REQUIREMENTS="$(cat requirements.txt)".
 ARG REQUIREMENTS=""
 RUN [ -z "${REQUIREMENTS}" ] || { printenv REQUIREMENTS >/tmp/requirements.txt \
   && /opt/locust/bin/pip install --no-cache-dir -r /tmp/requirements.txt && rm /tmp/requirements.txt; }

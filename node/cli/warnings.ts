@@ -1,4 +1,4 @@
-// Prints the warnings of commands.
+// Prints the warnings and notes of commands.
 
 import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
@@ -7,6 +7,11 @@ import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 
 export function warn(warning: string, io: Pick<Io, "stderr">): void {
   io.stderr.write(`warning: ${printable(warning)}\n`);
+}
+
+/** Says what the command is doing. */
+export function note(text: string, io: Pick<Io, "stderr">): void {
+  io.stderr.write(`${printable(text)}\n`);
 }
 
 /** Prints a loader warning, with its file and line if they are known. */

@@ -8,6 +8,8 @@ import type { Phase } from "../plan/types.ts";
 export interface RunInputs {
   /** The bytes of each entry of `Plan.files`, by its key. All threads of a process share them and must not change them. */
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  /** The paths of the compiled packages, which lie on the disk and are not among `files`. */
+  readonly archives?: readonly string[];
   /** This agent's secrets by name. They must never leave the agent, except in a request to the target. */
   readonly secrets: Readonly<Record<string, string>>;
   /** The JSON text that setup returned, or null. If setup is a list of steps, it is an object of their captured values. */

@@ -9,7 +9,7 @@ import type { Stream } from "@libp2p/interface";
 import { byteStream } from "@libp2p/utils";
 import type { BlobRef } from "../plan/types.ts";
 import type { Host } from "./host.ts";
-import type { BlobNetwork, BlobSource, Reachable, ReadOutcome } from "./network.ts";
+import type { BlobContent, BlobNetwork, BlobSource, Reachable, ReadOutcome } from "./network.ts";
 import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
@@ -100,8 +100,8 @@ export class BlobStreams implements BlobNetwork {
       const isKept = this.#events.isMember(peer) && (await source.keep(file, peer));
       await writeByte(channel, isKept ? STATUS.yes : STATUS.no);
     } else if (request[0] === REQUEST.read && offset <= file.sizeBytes) {
-      const memory = source.get(file.sha256);
-      if (memory?.byteLength === file.sizeBytes) await this.#send(channel, new Uint8Array(memory, offset));
+      const content = source.get(file.sha256);
+      if (content?.byteLength === file.sizeBytes) await this.#send(channel, content, offset);
       else await writeByte(channel, STATUS.no);
     } else {
       this.#events.malformed(peer, new Error("a request for a file is invalid"));
@@ -112,19 +112,19 @@ export class BlobStreams implements BlobNetwork {
     throw new Error("the peer wants more than the file");
   }
 
-  async #send(channel: Channel, bytes: Uint8Array): Promise<void> {
-    const slots = bytes.length > CHUNK_BYTES ? 1 : 0;
+  async #send(channel: Channel, content: BlobContent, offset: number): Promise<void> {
+    const slots = content.byteLength - offset > CHUNK_BYTES ? 1 : 0;
     if (this.#uploads + slots > MAX_UPLOADS) return writeByte(channel, STATUS.busy);
     this.#uploads += slots;
     try {
       await writeByte(channel, STATUS.yes);
-      for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      for (let at = offset; at < content.byteLength; at += CHUNK_BYTES) {
         await readByte(channel);
-        const sizeBytes = Math.min(CHUNK_BYTES, bytes.length - at);
+        const sizeBytes = Math.min(CHUNK_BYTES, content.byteLength - at);
         const waitMs = this.#sent.take(sizeBytes, performance.now());
         await (waitMs > 0 ? sleep(waitMs) : nextTurn());
-        // The chunk is copied, so that no layer below can encrypt the store's memory in place.
-        await inTime((signal) => channel.write(bytes.slice(at, at + sizeBytes), { signal }));
+        const chunk = await content.read(at, sizeBytes);
+        await inTime((signal) => channel.write(chunk, { signal }));
       }
     } finally {
       this.#uploads -= slots;

@@ -74,9 +74,15 @@ export interface BlobNetwork {
   reportCorrupt(peer: MemberId): void;
 }
 
+export interface BlobContent {
+  readonly byteLength: number;
+  /** Returns a copy, so that no layer below can encrypt the store's memory in place. */
+  read(offset: number, sizeBytes: number): Uint8Array | Promise<Uint8Array>;
+}
+
 /** What an agent does for peers that read or offer a file. */
 export interface BlobSource {
-  get(sha256: string): SharedArrayBuffer | undefined;
+  get(sha256: string): BlobContent | undefined;
   /** Fetches a file that a member offers. Resolves to whether this agent then has it. */
   keep(file: BlobRef, from: MemberId): Promise<boolean>;
 }

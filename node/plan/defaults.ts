@@ -87,6 +87,8 @@ export const LIMITS = {
   files: 1_000,
   /** A test of another program may have this many files, which are then packed. Each agent writes and watches them all. */
   packedFiles: 50_000,
+  /** The compiled Python packages of a run take at most this much of an agent's disk when they are unpacked. */
+  compiledBytes: 1024 * 1024 * 1024,
   hosts: 1_000,
   /** The maximum number of custom metrics of a script. Each keeps at least one series, even beyond the series limit. */
   customMetrics: 1_000,

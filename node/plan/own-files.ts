@@ -12,6 +12,10 @@ export const INSTALLED = ".loadswarm/installed/";
 export const PYTHON_PACKAGES = `${INSTALLED}python/`;
 /** These packages have a .pth file, or Locust's own libraries import them. Agents of 0.8 load them too late. */
 export const PYTHON_PACKAGES_AT_START = `${PYTHON_PACKAGES}at-start/`;
+/** These packages are compiled, and each is in the format of engine/child/archive.ts. */
+export const COMPILED_PACKAGES = `${PYTHON_PACKAGES}compiled/`;
+/** An agent lists its platform among its Python packages under this name, if compiled packages can travel to it. */
+export const PYTHON_PLATFORM = "(platform)";
 
 type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 
@@ -21,14 +25,18 @@ export function packed(files: Files): Uint8Array {
   return Buffer.concat([Buffer.from(`${index}\n`), ...files.map(([, bytes]) => bytes)]);
 }
 
+/** Returns false for a name that would leave the folder in which it is unpacked. */
+export function isPackedName(name: unknown): name is string {
+  return typeof name === "string" && name.split("/").every((part) => !/^\.{0,2}$|[\\\0]/.test(part));
+}
+
 /** @throws Error if the index is damaged, or has a name that would leave the folder of the run */
 export function unpacked(bytes: Buffer, maxFiles: number): Files {
   let at = bytes.indexOf("\n") + 1;
   const index: unknown = JSON.parse(bytes.toString("utf8", 0, at));
   if (!Array.isArray(index) || index.length > maxFiles) throw new Error("the packed files have no valid index");
   return index.map(([name, size]) => {
-    const isName = typeof name === "string" && name.split("/").every((part) => !/^\.{0,2}$|[\\\0]/.test(part));
-    if (!isName || !Number.isInteger(size) || size < 0 || at + size > bytes.length)
+    if (!isPackedName(name) || !Number.isInteger(size) || size < 0 || at + size > bytes.length)
       throw new Error("the packed files have an invalid name or size");
     at += size;
     return [name, bytes.subarray(at - size, at)];

@@ -1,6 +1,6 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
-import { PYTHON_PACKAGES_AT_START } from "./own-files.ts";
+import { COMPILED_PACKAGES, PYTHON_PACKAGES_AT_START } from "./own-files.ts";
 import { hasFollowers } from "./schedule/sequence.ts";
 import { hasScriptFollowers, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
@@ -70,6 +70,11 @@ const FEATURES: readonly Feature[] = [
     name: "a threshold on the tag call",
     level: 9,
     isUsedBy: (plan) => usesPackages(plan) && plan.thresholds.some(({ tags }) => "call" in tags),
+  },
+  {
+    name: "compiled Python packages",
+    level: 9,
+    isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(COMPILED_PACKAGES)),
   },
   { name: "start.queue", level: 9, isUsedBy: (plan) => plan.start.queue === true },
 ];

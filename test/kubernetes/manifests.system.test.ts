@@ -188,12 +188,12 @@ describe("an agent's pod", { skip }, () => {
     for (const { spec } of agents()) assert.ok(spec["terminationGracePeriodSeconds"] >= 30);
   });
 
-  it("mounts only defined volumes, and all except /tmp and the history read-only", () => {
+  it("mounts only defined volumes, and all except the temporary folders and the history read-only", () => {
     for (const { spec } of agents()) {
       const volumes = spec["volumes"].map((volume: Fields) => volume["name"]);
       for (const { name, readOnly, mountPath } of containerOf(spec)["volumeMounts"]) {
         assert.ok(volumes.includes(name));
-        assert.equal(readOnly === true, mountPath !== "/tmp" && name !== "state");
+        assert.equal(readOnly === true, !["/tmp", "/var/tmp"].includes(mountPath) && name !== "state");
       }
     }
   });

@@ -19,5 +19,10 @@ export const WITH_USER_PACKAGES = {
     LOCUST_2.skip ||
     (!existsSync(USER_PACKAGES) && !process.env["CI"] && `${USER_PACKAGES} is missing (see .ci/install)`),
 };
+/** This folder has the program uv. */
+export const UV_FOLDER = join(homedir(), ".cache/loadswarm-locust-uv/bin");
+export const WITH_UV = {
+  skip: !existsSync(UV_FOLDER) && !process.env["CI"] && `${UV_FOLDER} is missing (see .ci/install)`,
+};
 /** This one has Python 3.8, Locust 1.1.1 and grpcio. */
 export const LOCUST_1 = environment("loadswarm-locust-1");

@@ -137,6 +137,8 @@ spec:
               readOnly: true
             - name: tmp
               mountPath: /tmp
+            - name: packages
+              mountPath: /var/tmp
             - name: state
               mountPath: /var/lib/loadswarm
       volumes:
@@ -163,6 +165,9 @@ spec:
           emptyDir:
             medium: Memory
             sizeLimit: 512Mi
+        # Compiled Python packages lie here, on the node's disk. The agent limits their size itself.
+        - name: packages
+          emptyDir: {}
         # This volume holds the history of runs, unless components/history replaces it. It has no sizeLimit, because the
         # kubelet would evict a pod that exceeds it. The agent keeps to LOADSWARM_HISTORY_SIZE instead.
         - name: state

@@ -1,10 +1,12 @@
-// Holds the files of runs in shared memory, by their SHA-256. A file enters the store only after its hash was checked.
+// Holds the files of runs by their SHA-256, in shared memory or on the disk (contents.ts). A file enters the store only after its hash was checked.
 
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import { collectGarbage } from "../../engine/threads/garbage.ts";
+import { COMPILED_PACKAGES } from "../../plan/own-files.ts";
 import type { BlobRef } from "../../plan/types.ts";
+import { type Content, Disk, InMemory, Receiver } from "./contents.ts";
 import { sizeText, SLICE_BYTES } from "./limits.ts";
 
 /** The store's capacity as a multiple of `--max-files-size`. It allows an upload while another run is active. */
@@ -21,7 +23,7 @@ const MIN_COUNTED_BYTES = 4096;
 const KEPT = { maxBytes: 8 * 1024 * 1024, forMs: 86_400_000 };
 /**
  * Plug-ins and packages are kept up to this further size, because they are large and the same in every run. A higher value
- * would leave less memory for the next test of another kind.
+ * would leave less memory for the next test of another kind. Those on the disk are kept until their room is needed.
  */
 const MAX_KEPT_INSTALLED_BYTES = 128 * 1024 * 1024;
 
@@ -31,7 +33,7 @@ const COLLECT_ABOVE_BYTES = 8 * 1024 * 1024;
 const COLLECT_AFTER_MS = 1000;
 
 interface Held {
-  readonly memory: SharedArrayBuffer;
+  readonly content: Content;
   /** This timer drops the file unless a run has claimed it by then. */
   expiry: NodeJS.Timeout | null;
 }
@@ -56,6 +58,7 @@ export class BlobStore {
   readonly #claims = new Map<string, ReadonlySet<string>>();
   /** The hashes of the files that a run has listed as plug-ins or packages. */
   readonly #installed = new Set<string>();
+  readonly #disk = new Disk();
   #usedBytes = 0;
   #droppedBytes = 0;
   #collection: NodeJS.Timeout | null = null;
@@ -66,23 +69,45 @@ export class BlobStore {
     this.#unclaimedMs = unclaimedMs;
   }
 
-  /** Returns the memory taken by stored files and by files that are still being received. */
+  /** Returns the room taken by stored files and by files that are still being received. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
 
   get(sha256: string): SharedArrayBuffer | undefined {
-    return this.#held.get(sha256)?.memory;
+    return this.contentOf(sha256)?.whole();
+  }
+
+  contentOf(sha256: string): Content | undefined {
+    return this.#held.get(sha256)?.content;
+  }
+
+  /** Returns the files of a plan by name, without its compiled packages. The store must have them. */
+  inMemory(files: Readonly<Record<string, BlobRef>>): Record<string, SharedArrayBuffer> {
+    const entries = Object.entries(files).filter(([name]) => !name.startsWith(COMPILED_PACKAGES));
+    return Object.fromEntries(entries.map(([name, { sha256 }]) => [name, this.get(sha256)!]));
+  }
+
+  /** Returns where a compiled package lies on the disk. @throws Error if the file is no such package */
+  pathOf(sha256: string, name: string): string {
+    const path = this.contentOf(sha256)?.path ?? null;
+    if (path === null) throw new Error(`the file ${JSON.stringify(name)} is no compiled package`);
+    return path;
   }
 
   has({ sha256, sizeBytes }: BlobRef): boolean {
-    return this.get(sha256)?.byteLength === sizeBytes;
+    return this.contentOf(sha256)?.byteLength === sizeBytes;
+  }
+
+  /** Removes the files on the disk. */
+  close(): void {
+    this.#disk.remove();
   }
 
   /** Returns whether the store has the file. If so, restarts the timer that drops the file when no run claims it. */
   renew(file: BlobRef): boolean {
     if (!this.has(file)) return false;
-    this.#keep(file.sha256, this.get(file.sha256)!);
+    this.#keep(file.sha256, this.contentOf(file.sha256)!);
     return true;
   }
 
@@ -98,7 +123,7 @@ export class BlobStore {
     const isShared = buffer instanceof SharedArrayBuffer && buffer.byteLength === sizeBytes;
     const memory = isShared ? buffer : new SharedArrayBuffer(sizeBytes);
     if (!isShared) await inSlices(bytes, (slice, offset) => new Uint8Array(memory).set(slice, offset));
-    this.#insert(file.sha256, memory);
+    this.#insert(file.sha256, new InMemory(memory));
     return file;
   }
 
@@ -106,25 +131,25 @@ export class BlobStore {
   draft({ sha256, sizeBytes }: BlobRef): Draft {
     if (this.renew({ sha256, sizeBytes })) return repetitionOf({ sha256, sizeBytes });
     this.#reserve(sizeBytes);
-    const bytes = new Uint8Array(new SharedArrayBuffer(sizeBytes));
+    const receiver = new Receiver(sizeBytes, this.#disk);
     const hash = createHash("sha256");
     let isOpen = true;
     const draft = {
       receivedBytes: 0,
       append: (more: Uint8Array) => {
-        bytes.set(more, draft.receivedBytes);
+        receiver.write(more, draft.receivedBytes);
         hash.update(more);
         draft.receivedBytes += more.length;
       },
       finish: () => {
         const isRight = isOpen && draft.receivedBytes === sizeBytes && hash.digest("hex") === sha256;
-        if (isRight) this.#insert(sha256, bytes.buffer);
+        if (isRight) this.#insert(sha256, receiver.finish());
         else draft.discard();
         isOpen = false;
         return isRight;
       },
       discard: () => {
-        if (isOpen) this.#free(sizeBytes);
+        if (isOpen) this.#free(receiver.finish());
         isOpen = false;
       },
     };
@@ -183,37 +208,47 @@ export class BlobStore {
   }
 
   /** Stores a file whose space is reserved. If a copy has arrived in the meantime, that copy is kept instead. */
-  #insert(sha256: string, memory: SharedArrayBuffer): void {
-    const known = this.get(sha256);
-    if (known !== undefined) this.#free(memory.byteLength);
-    this.#keep(sha256, known ?? memory);
+  #insert(sha256: string, content: Content): void {
+    const known = this.contentOf(sha256);
+    if (known !== undefined) this.#free(content);
+    this.#keep(sha256, known ?? content);
   }
 
   #retire(sha256: string): void {
+    const content = this.contentOf(sha256)!;
+    if (content.path !== null && !this.#isClaimed(sha256)) return this.#keep(sha256, content, KEPT.forMs);
     const isInstalled = this.#installed.has(sha256);
     // Those of earlier runs make room, because the next run is more likely to be like this one.
     for (const older of isInstalled ? this.#installed : [])
-      if (this.#held.get(older)?.expiry && this.#installedBytes() > MAX_KEPT_INSTALLED_BYTES)
+      if (
+        this.#held.get(older)?.expiry &&
+        this.contentOf(older)!.path === null &&
+        this.#installedBytes() > MAX_KEPT_INSTALLED_BYTES
+      )
         this.#dropUnclaimed(older);
     const isTooMuch = isInstalled
       ? this.#installedBytes() > MAX_KEPT_INSTALLED_BYTES
-      : this.#usedBytes - this.#installedBytes() > this.#keptBytes;
+      : this.#usedBytes - this.#installedBytes() - this.#bytesOf(({ path }) => path !== null) > this.#keptBytes;
     if (isTooMuch || this.#isClaimed(sha256)) this.#dropUnclaimed(sha256);
-    else this.#keep(sha256, this.get(sha256)!, KEPT.forMs);
+    else this.#keep(sha256, content, KEPT.forMs);
   }
 
   #installedBytes(): number {
-    const held = this.#installed.values().flatMap((sha256) => (this.#held.has(sha256) ? [this.get(sha256)!] : []));
-    return held.reduce((sum, { byteLength }) => sum + counted(byteLength), 0);
+    return this.#bytesOf(({ path }, sha256) => path === null && this.#installed.has(sha256));
   }
 
-  #keep(sha256: string, memory: SharedArrayBuffer, forMs = this.#unclaimedMs): void {
+  #bytesOf(counts: (content: Content, sha256: string) => boolean): number {
+    const held = this.#held.entries().filter(([sha256, { content }]) => counts(content, sha256));
+    return held.reduce((sum, [, { content }]) => sum + counted(content.byteLength), 0);
+  }
+
+  #keep(sha256: string, content: Content, forMs = this.#unclaimedMs): void {
     clearTimeout(this.#held.get(sha256)?.expiry ?? undefined);
     const expire = () => {
       held.expiry = null;
       this.#dropUnclaimed(sha256);
     };
-    const held: Held = { memory, expiry: setTimeout(expire, forMs).unref() };
+    const held: Held = { content, expiry: setTimeout(expire, forMs).unref() };
     this.#held.delete(sha256);
     this.#held.set(sha256, held);
   }
@@ -227,12 +262,13 @@ export class BlobStore {
     if (held === undefined || this.#isClaimed(sha256)) return;
     clearTimeout(held.expiry ?? undefined);
     this.#held.delete(sha256);
-    this.#free(held.memory.byteLength);
+    this.#free(held.content);
   }
 
-  #free(sizeBytes: number): void {
-    this.#usedBytes -= counted(sizeBytes);
-    this.#droppedBytes += sizeBytes;
+  #free(content: Content): void {
+    this.#usedBytes -= counted(content.byteLength);
+    if (content.path !== null) return this.#disk.delete(content.path);
+    this.#droppedBytes += content.byteLength;
     if (this.#droppedBytes < COLLECT_ABOVE_BYTES || this.#collection !== null) return;
     this.#collection = setTimeout(() => {
       this.#collection = null;

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import type { BlobNetwork, BlobSource, Reachable } from "../../mesh/network.ts";
+import type { BlobContent, BlobNetwork, BlobSource, Reachable } from "../../mesh/network.ts";
 import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { BlobStore } from "./blob-store.ts";
 import { type Attempt, Download } from "./download.ts";
@@ -55,8 +55,8 @@ export class SwarmFiles implements BlobSource {
     this.#others = others;
   }
 
-  get(sha256: string): SharedArrayBuffer | undefined {
-    return this.#store.get(sha256);
+  get(sha256: string): BlobContent | undefined {
+    return this.#store.contentOf(sha256);
   }
 
   async keep(file: BlobRef, from: string): Promise<boolean> {

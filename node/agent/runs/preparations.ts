@@ -7,7 +7,7 @@ import type { RunSpec } from "../../core/records.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import { NO_INPUTS, type RunInputs } from "../../engine/resources.ts";
 import { networkOf } from "../../net/network.ts";
-import { AUTHORITIES, INSTALLED } from "../../plan/own-files.ts";
+import { AUTHORITIES, COMPILED_PACKAGES, INSTALLED } from "../../plan/own-files.ts";
 import { bundleOf } from "../../plan/script-settings.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { BlobRef, Plan } from "../../plan/types.ts";
@@ -169,10 +169,12 @@ export class Preparations {
     const slow = setTimeout(() => refuse("it is still fetching the files of the run"), timeoutMs);
     await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
     store.settle(refs);
-    const entries = Object.entries(used).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
-    const files = Object.fromEntries(entries);
+    const files = store.inMemory(used);
+    const archives = Object.entries(used).flatMap(([name, { sha256 }]) =>
+      name.startsWith(COMPILED_PACKAGES) ? [store.pathOf(sha256, name)] : [],
+    );
     const all = { ...(await this.#secretsOfScript(plan, files)), ...named };
-    const inputs = { files, secrets: all, setupData: null, zone: this.#options.zone };
+    const inputs = { files, archives, secrets: all, setupData: null, zone: this.#options.zone };
     // The publisher's authorities cause no flaw, and reading them would hold up the agent.
     const { [AUTHORITIES]: _unread, ...checked } = files;
     const flaw = networkOf(plan, { ...inputs, files: checked })?.flaw ?? null;

@@ -5,11 +5,13 @@ import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import type { MemberRecord, RunSpec } from "../../core/records.ts";
 import { setupDataOf } from "../../core/runs/renewal-record.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { levelOf, PROTOCOL_LEVEL } from "../../core/view/levels.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { networkOf } from "../../net/network.ts";
+import { PYTHON_PLATFORM } from "../../plan/own-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
@@ -99,17 +101,19 @@ export class RunSupport {
   async installed(program: string): Promise<Installed | null> {
     const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === program);
     const path = tool && this.scripts.programs[program];
-    return path === undefined ? null : ((await tool!.installed?.(path)) ?? {});
+    if (path === undefined) return null;
+    const installed = (await tool!.installed?.(path)) ?? {};
+    // Without a platform the command sends only what agents of the previous release can take.
+    const { [PYTHON_PLATFORM]: _platform, ...forOlder } = installed;
+    const members = this.#options.shell.machine.memberShares();
+    return members.some(({ member }) => levelOf(member) < PROTOCOL_LEVEL) ? forOlder : installed;
   }
 
   /** Tries a plan's queries once, and returns an error for each that gives no single value. The plan's files must be here. */
   async queryFaults(plan: Plan, prometheus: Prometheus): Promise<PlanDiagnostic[]> {
     const { config, nowMs } = this.#options;
     const secrets = await new SecretsDirectory(config.secretsDir, config.ownKeyFiles).read(secretNames(plan));
-    const files = Object.entries(plan.files ?? {}).map(
-      ([name, { sha256 }]) => [name, this.store.get(sha256)!] as const,
-    );
-    const network = networkOf(plan, { files: Object.fromEntries(files), secrets });
+    const network = networkOf(plan, { files: this.store.inMemory(plan.files ?? {}), secrets });
     const driver = new HttpDriver(new TargetGuard(config.guard));
     const asked = ask(prometheus, nowMs(), { driver, network, secrets }, new AbortController().signal);
     // A value of NaN is accepted, because a ratio of two rates has it until the load begins.
@@ -158,6 +162,7 @@ export class RunSupport {
     for (const run of this.#observed.keys()) this.stopObserving(run);
     this.preparations.close();
     this.#files.close();
+    this.store.close();
   }
 
   /** Returns the other members that can keep a copy of a file. */

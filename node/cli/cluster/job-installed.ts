@@ -7,7 +7,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import type { Loaded } from "../../loader/load.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { INSTALLED, PYTHON_PACKAGES, unpacked } from "../../plan/own-files.ts";
+import { INSTALLED, PYTHON_PACKAGES, PYTHON_PLATFORM, unpacked } from "../../plan/own-files.ts";
 import { type JobFiles, roomBeside } from "./job-files.ts";
 
 const SITE_PACKAGES = `${INSTALLED}site-packages`;
@@ -31,9 +31,11 @@ export async function withInstalledFiles(
 ): Promise<InstalledFiles> {
   // The limit counts the plan's files, which are not quite the Job's.
   const maxBytes = loaded.blobs.values().reduce((sum, { length }) => sum + length, roomBeside(files));
+  // A ConfigMap has no room for compiled packages.
+  const { [PYTHON_PLATFORM]: _platform, ...listed } = ofAgents ?? {};
   let complete;
   try {
-    complete = (await loaded.withInstalled?.(loaded, ofAgents ?? {}, warn, maxBytes)) ?? loaded;
+    complete = (await loaded.withInstalled?.(loaded, listed, warn, maxBytes)) ?? loaded;
   } catch (error) {
     if (!(error instanceof LoadswarmError) || !["PLAN_TOO_LARGE", "PLAN_INVALID"].includes(error.code)) throw error;
     if (ofAgents !== null && error.code === "PLAN_INVALID") throw error;

@@ -29,8 +29,9 @@ export async function withAdditions(
   zoneOfAgent: string | undefined,
   env: Io["env"],
   onWarning: (text: string) => void,
+  onNote: (text: string) => void,
 ): Promise<Additions> {
-  const complete = await withInstalled(caller, loaded, onWarning);
+  const complete = await withInstalled(caller, loaded, onWarning, onNote);
   const trusted = withAuthorities(complete, env);
   const zoned = withTimeZone(trusted, env, zoneOfAgent);
   return {
@@ -55,10 +56,11 @@ async function withInstalled(
   caller: Caller,
   loaded: LoadedPlan,
   onWarning: (text: string) => void,
+  onNote: (text: string) => void,
 ): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
   try {
-    return await loaded.withInstalled(loaded, await listInstalled(caller, loaded.plan), onWarning);
+    return await loaded.withInstalled(loaded, await listInstalled(caller, loaded.plan), onWarning, undefined, onNote);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     // An agent that lacks the program refuses the plan next, and says more.

@@ -7,7 +7,7 @@ import type { Io } from "../../common/io.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { requiredLevel } from "../../plan/required-level.ts";
 import { warnAboutVus } from "../vu-warning.ts";
-import { warn } from "../warnings.ts";
+import { note, warn } from "../warnings.ts";
 import { withAdditions } from "./plan-additions.ts";
 import { type Publication, type Published, sendPlan } from "./send-plan.ts";
 
@@ -29,7 +29,9 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const warnOnce = (text: string): void => (given.after === undefined ? warn(text, io) : undefined);
   const asked = swarm?.members.find(({ id }) => id === swarm.self);
   if (asked !== undefined) checkLevel(given, asked);
-  const additions = await withAdditions(caller, given.plan, swarm?.timeZone, io.env, warnOnce);
+  const additions = await withAdditions(caller, given.plan, swarm?.timeZone, io.env, warnOnce, (text) =>
+    note(text, io),
+  );
   const { plan, plain, hasAuthorities, needsZone } = additions;
   try {
     return await sendPlan(client, caller, { ...given, plan }, io);

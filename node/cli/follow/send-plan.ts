@@ -13,7 +13,7 @@ import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { hintOfQueries, PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { secretNames } from "../../plan/secret-names.ts";
-import { warn } from "../warnings.ts";
+import { note, warn } from "../warnings.ts";
 import { transferMs, uploadFiles } from "./upload-files.ts";
 
 export interface Publication {
@@ -42,7 +42,7 @@ export async function sendPlan(
 ): Promise<Published> {
   const { plan, key } = publication;
   const operator = publication.operator ?? (await client.operatorKey());
-  await uploadFiles(caller, plan);
+  await uploadFiles(caller, plan, (text) => note(text, io));
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // List the runs first, to tell later whether we created the run. The response's `created` is not enough, because it
   // is also false for our own run if the response to an earlier attempt was lost.

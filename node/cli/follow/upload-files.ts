@@ -2,17 +2,34 @@
 
 import { type Caller, unlessRefused } from "../../client/client.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
-import { INSTALLED } from "../../plan/own-files.ts";
+import { INSTALLED, PYTHON_PACKAGES } from "../../plan/own-files.ts";
+import { firstNames } from "../../summary/format.ts";
 
 /** Smaller files are uploaded about as fast as the agent can say that it has them, unless they are many packages. */
 const MIN_ASKED_BYTES = 256 * 1024;
+/** The line on what is sent names this many packages, the largest first. */
+const MAX_NAMED = 8;
 
-export async function uploadFiles(caller: Caller, { plan, blobs }: LoadedPlan): Promise<void> {
+export async function uploadFiles(
+  caller: Caller,
+  { plan, blobs }: LoadedPlan,
+  note: (text: string) => void,
+): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
   const totalBytes = blobs.values().reduce((sum, { length }) => sum + length, 0);
   const asks =
     totalBytes >= MIN_ASKED_BYTES || Object.keys(plan.files ?? {}).some((name) => name.startsWith(INSTALLED));
   const missing = asks ? await missingOf(caller, blobs) : null;
+  const packages = Object.entries(plan.files ?? {})
+    .filter(([name, { sha256 }]) => name.startsWith(PYTHON_PACKAGES) && missing?.includes(sha256) !== false)
+    .sort(([, a], [, b]) => b.sizeBytes - a.sizeBytes);
+  if (packages.length > 0) {
+    const names = packages.map(([name]) => name.split("/").at(-1)!);
+    const sizeMiB = packages.reduce((sum, [, { sizeBytes }]) => sum + sizeBytes, 0) / 2 ** 20;
+    note(
+      `Sending ${Math.ceil(sizeMiB * 10) / 10} MiB of Python packages to the agents: ${firstNames(names, MAX_NAMED)}`,
+    );
+  }
   for (const [sha256, body] of blobs) {
     if (missing?.includes(sha256) === false) continue;
     const path = `/api/v1/blobs/${sha256}`;

@@ -2,10 +2,11 @@
 
 import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
-import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { accessSync, constants, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { orElse } from "../../common/or-else.ts";
 import type { Plan } from "../../plan/types.ts";
 import { readLines } from "./output.ts";
 import { SupervisedProcess } from "./supervision.ts";
@@ -14,6 +15,8 @@ import { SupervisedProcess } from "./supervision.ts";
 const MAX_MESSAGE_MIB = 128;
 /** A printed line that is longer than this is passed on in pieces. */
 const MAX_OUTPUT_LENGTH = 2 ** 20;
+/** So many lines on stderr are kept to find the place of a crash. Python prints up to 100 frames. */
+const CRASH_LINES = 120;
 /** How long to wait for remaining output after a process has ended. Its children may keep the pipes open. */
 const DRAIN_MS = 500;
 
@@ -35,8 +38,8 @@ function afterOwnExit(command: string, argument: string): () => void {
 }
 
 /** Creates a temporary folder that does not outlive this process. */
-export function temporaryFolder(prefix: string): { path: string; remove(): void } {
-  const path = realpathSync(mkdtempSync(join(tmpdir(), prefix)));
+export function temporaryFolder(prefix: string, parent = tmpdir()): { path: string; remove(): void } {
+  const path = realpathSync(mkdtempSync(join(parent, prefix)));
   const cancel = afterOwnExit('rm -rf "$1"', path);
   const remove = (): void => {
     try {
@@ -47,6 +50,22 @@ export function temporaryFolder(prefix: string): { path: string; remove(): void 
     }
   };
   return { path, remove };
+}
+
+/** Linux keeps /var/tmp on a disk, whereas /tmp often lies in memory. */
+const ON_DISK = "/var/tmp";
+let hasFolderOnDisk = false;
+
+/** Creates a temporary folder for large files. */
+export function folderOnDisk(): ReturnType<typeof temporaryFolder> {
+  const isUsable = !process.env["TMPDIR"] && orElse(() => accessSync(ON_DISK, constants.W_OK), null) !== null;
+  const [parent, prefix] = [isUsable ? ON_DISK : tmpdir(), `loadswarm-packages-${hostname()}-${process.pid}-`];
+  // A container that is killed cannot clean up, and starts again with the same volume, name and process id.
+  if (!hasFolderOnDisk && process.pid === 1)
+    for (const name of readdirSync(parent))
+      if (name.startsWith(prefix)) rmSync(join(parent, name), { recursive: true, force: true });
+  hasFolderOnDisk = true;
+  return temporaryFolder(prefix, parent);
 }
 
 /** Returns the local folder that has the originals of the plan's files `names`, or null if none has, as for an upload. */
@@ -67,6 +86,8 @@ export interface Command {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** This many of the last lines on stderr explain why the program has ended. The default is 1. */
   readonly errorLines?: number;
+  /** Returns where the program has crashed, such as "in numpy 2.1", if its last lines on stderr say so. */
+  placeOfCrash?(lines: readonly string[]): string | null;
 }
 
 /** Receives each line that a process prints. `end` is empty if the line goes on. */
@@ -79,15 +100,18 @@ export class MessageProcess<From = unknown> extends SupervisedProcess {
   readonly #waiting = new Map<string | symbol, string>();
   #waitingLength = 0;
   #errors: string[] = [];
+  readonly #lastLines: string[] = [];
+  readonly #placeOfCrash: Command["placeOfCrash"];
 
   constructor(
-    { program, args, cwd, env, errorLines = 1 }: Command,
+    { program, args, cwd, env, errorLines = 1, placeOfCrash }: Command,
     onOutput: OnOutput | undefined,
     onMessage: (message: From) => void,
   ) {
     // `detached` gives the program its own process group, so Ctrl-C does not reach it and the agent stops it cleanly.
     const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"], detached: true });
     super(child);
+    this.#placeOfCrash = placeOfCrash;
     const cancel = child.pid === undefined ? () => {} : afterOwnExit('kill -s KILL -- "-$1"', String(child.pid));
     const lines = (fd: number, maxLength: number, take: Parameters<typeof readLines>[2]): void => {
       if (child.stdio?.[fd]) readLines(child.stdio[fd] as Readable, maxLength, take);
@@ -95,6 +119,7 @@ export class MessageProcess<From = unknown> extends SupervisedProcess {
     lines(1, MAX_OUTPUT_LENGTH, (line, end) => onOutput?.(line, "stdout", end));
     lines(2, MAX_OUTPUT_LENGTH, (line, end) => {
       if (/^\S/.test(line)) this.#errors = [...this.#errors, line.slice(0, 500)].slice(-errorLines);
+      if (this.#lastLines.push(line.slice(0, 500)) > CRASH_LINES) this.#lastLines.shift();
       onOutput?.(line, "stderr", end);
     });
     lines(4, MAX_MESSAGE_MIB * 2 ** 20, (line, end) => {
@@ -138,6 +163,11 @@ export class MessageProcess<From = unknown> extends SupervisedProcess {
   }
 
   protected explainEnd(): string {
+    const place = this.child.signalCode === null ? null : this.#placeOfCrash?.(this.#lastLines);
+    if (place) {
+      this.cause += ` ${place}`;
+      return `it ended with ${this.cause}`;
+    }
     const printed = this.#errors.length === 0 ? "" : ` after printing: ${this.#errors.join("; ")}`;
     return `it ended with ${this.cause}${printed}`;
   }

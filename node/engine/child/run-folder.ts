@@ -14,7 +14,8 @@ import { timeZoneVariables } from "../programs/time-zone.ts";
 import { LISTS_VARIABLES, Misses, type Reader } from "../recording/misses.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import type { RunInputs } from "../resources.ts";
-import { temporaryFolder } from "./process.ts";
+import { unpackArchives } from "./archive.ts";
+import { folderOnDisk, temporaryFolder } from "./process.ts";
 import { type FileLine, RunFiles } from "./run-files.ts";
 
 /** The files lie this deep in the temporary folder, so that a path such as ../data/users.csv is known for a relative one. */
@@ -50,6 +51,7 @@ export interface Uses {
 export interface FolderOptions {
   readonly prefix: string;
   readonly inputs: RunInputs["files"];
+  readonly archives?: RunInputs["archives"];
   /** The working directory and the other folders that must exist, relative to `root`. */
   readonly folders: readonly [cwd: string, ...others: string[]];
   /** Without it, the files that the test writes do not come back. */
@@ -72,26 +74,31 @@ export class RunFolder {
   /** Resolves when the files have been written. No process may read them earlier. */
   readonly ready: Promise<void>;
   readonly #temporary: ReturnType<typeof temporaryFolder>;
+  /** Holds the packages if some are compiled, because those are large. */
+  readonly #onDisk: ReturnType<typeof temporaryFolder> | null;
+  readonly #removed = new AbortController();
   readonly #warn: FolderOptions["warn"];
   readonly #misses = new Misses((name) => entriesMatching(this.#pathOf(name)).length);
   /** When each missing file was asked for. */
   readonly #probed = new Map<string, number>();
   #hasStrayFile = false;
-  #isRemoved = false;
   #isSmall = true;
 
-  constructor({ prefix, inputs, folders, mailbox, outputs = [], warn }: FolderOptions) {
+  constructor({ prefix, inputs, archives = [], folders, mailbox, outputs = [], warn }: FolderOptions) {
     this.#temporary = temporaryFolder(prefix);
+    this.#onDisk = archives.length > 0 ? folderOnDisk() : null;
     this.#warn = warn;
     this.root = join(this.#temporary.path, NESTING);
     this.cwd = join(this.root, folders[0]);
     this.home = join(this.#temporary.path, "home");
-    this.packages = join(this.#temporary.path, "site-packages");
+    this.packages = join((this.#onDisk ?? this.#temporary).path, "site-packages");
     for (const path of [this.home, ...folders.map((name) => join(this.root, name))])
       mkdirSync(path, { recursive: true });
     this.variables = timeZoneVariables(inputs, join(this.#temporary.path, "zoneinfo"));
     this.files = new RunFiles(this.root, mailbox, outputs, warn);
-    this.ready = this.#write(inputs).then(() => this.files.begin());
+    this.ready = this.#write(inputs)
+      .then(() => unpackArchives(archives, this.packages, this.#removed.signal))
+      .then(() => this.files.begin());
   }
 
   /**
@@ -127,11 +134,15 @@ export class RunFolder {
   }
 
   remove(): void {
-    this.#isRemoved = true;
+    this.#removed.abort();
     this.files.close();
-    if (this.#isSmall) return this.#temporary.remove();
-    // Thousands of files would hold up the agent.
-    void rm(this.#temporary.path, { recursive: true, force: true }).then(this.#temporary.remove, () => {});
+    if (this.#isSmall && this.#onDisk === null) return this.#temporary.remove();
+    // Thousands of files would hold up the agent. A file that is being unpacked would bring its folder back.
+    const removeAll = async (): Promise<void> => {
+      for (const { path, remove } of [this.#temporary, this.#onDisk ?? []].flat())
+        await rm(path, { recursive: true, force: true }).then(remove, () => {});
+    };
+    void this.ready.then(removeAll, removeAll);
   }
 
   #isStray(path: string): boolean {
@@ -166,7 +177,7 @@ export class RunFolder {
     this.#isSmall = files.length < FILES_PER_TURN;
     for (const [i, [path, bytes]] of files.entries()) {
       if (i % FILES_PER_TURN === FILES_PER_TURN - 1) await nextTurn();
-      if (this.#isRemoved) return;
+      if (this.#removed.signal.aborted) return;
       mkdirSync(dirname(path), { recursive: true });
       writeFileSync(path, bytes);
     }

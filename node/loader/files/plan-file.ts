@@ -45,13 +45,14 @@ export interface LoadedPlan {
   readonly imports?: readonly string[];
   /**
    * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is
-   * empty if they have only the tool itself. `maxBytes` replaces the limit of a run.
+   * empty if they have only the tool itself. `maxBytes` replaces the limit of a run. `note` tells the user of a download.
    */
   withInstalled?(
     loaded: LoadedPlan,
     ofAgents: Installed,
     warn: (text: string) => void,
     maxBytes?: number,
+    note?: (text: string) => void,
   ): Promise<LoadedPlan>;
 }
 

@@ -49,7 +49,7 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
   },
   import(names) {
     const brief = `the agents cannot import ${listed(names)}`;
-    const hint = `if it is pure Python, install it in a virtual environment, and it is sent to them; if it is compiled, build an image with it: ${BUILD_PYTHON_IMAGE}`;
+    const hint = `install it in a virtual environment and import it in the locustfile, and it is sent to them; if it is compiled and has no wheel, build an image with it: ${BUILD_PYTHON_IMAGE}`;
     return { brief, text: `the agents cannot import ${printable(names.join(", "))}, which your Python has; ${hint}` };
   },
   "shared file": (names) => ({

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, beforeEach, it } from "node:test";
 import { BlobStore } from "../../../node/agent/files/blob-store.ts";
+import { InMemory } from "../../../node/agent/files/contents.ts";
 import { Download } from "../../../node/agent/files/download.ts";
 import { SwarmFiles } from "../../../node/agent/files/swarm-files.ts";
 import { startNode } from "../../mesh/support.ts";
@@ -32,7 +33,7 @@ beforeEach(() => {
     const others = () => agents.filter((other) => other !== agent).map(({ node }) => node.record);
     agent.store = new BlobStore(LIMIT);
     agent.files = new SwarmFiles(agent.store, agent.node.mesh.blobs, others);
-    agent.get = (sha256) => agent.store.get(sha256);
+    agent.get = (sha256) => agent.store.contentOf(sha256);
   }
 });
 after(() => Promise.all(agents.map(({ node }) => node.mesh.stop())));
@@ -41,7 +42,7 @@ const holds = ({ store }, file, bytes = BYTES) => store.has(file) && bytes.equal
 
 function lieAbout(agent): void {
   const wrong = new Uint8Array(new SharedArrayBuffer(BYTES.length));
-  agent.get = () => wrong.buffer;
+  agent.get = () => new InMemory(wrong.buffer);
 }
 
 /** Returns a network whose first transfer breaks off after some bytes, and the offsets at which reads began. */

@@ -115,7 +115,12 @@ it("a package that the agent has is not uploaded again, however small it is", as
   const calls = t.mock.method(client, "call");
   const bytes = Buffer.from("a small package");
   const sha256 = hash("sha256", bytes);
-  const loaded = { plan: { files: { [`${PYTHON_PACKAGES}small`]: { sha256 } } }, blobs: new Map([[sha256, bytes]]) };
-  for (let i = 0; i < 2; i++) await uploadFiles(client, loaded, false);
+  const loaded = {
+    plan: { files: { [`${PYTHON_PACKAGES}small`]: { sha256, sizeBytes: bytes.length } } },
+    blobs: new Map([[sha256, bytes]]),
+  };
+  const notes = [];
+  for (let i = 0; i < 2; i++) await uploadFiles(client, loaded, (text) => notes.push(text));
+  assert.deepEqual(notes, ["Sending 0.1 MiB of Python packages to the agents: small"]);
   assert.equal(calls.mock.calls.filter(({ arguments: [{ method }] }) => method === "PUT").length, 1);
 });

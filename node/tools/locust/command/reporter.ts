@@ -1,10 +1,12 @@
 // Passes the results of a followed run to Locust's `main`, which reports them, and decides the command's exit code.
 
 import type { Companion, FollowOptions, RunSource } from "../../../cli/follow/follow.ts";
+import { warn } from "../../../cli/warnings.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { exitCode } from "../../../summary/judging/findings.ts";
+import { unreadyAgents } from "../../../summary/judging/warnings.ts";
 import { countedSecondsOf, hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
 import { Letters } from "./letters.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
@@ -70,6 +72,8 @@ export class Reporter {
     return {
       update: (summary) => this.#report(summary),
       end: async (summary) => {
+        // Locust's tables take the place of the summary, which would say why an agent was left out.
+        if (summary !== null && isComplete(summary)) for (const text of unreadyAgents(summary)) warn(text, this.#io);
         try {
           // The files come first, because a listener of `quitting` may read them.
           await letters.end?.(summary);

@@ -2,26 +2,38 @@
 //
 // Each package is a file of its own in the plan, so that agents can keep it by its hash for the next run.
 
+import { join } from "node:path";
+import { cacheFolder } from "../../../common/cache.mjs";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { BUILD_PYTHON_IMAGE } from "../../../common/python-image.ts";
+import { archiveOf } from "../../../engine/child/archive.ts";
 import type { Installed, Variables } from "../../../engine/programs/program.ts";
 import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { packed, PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START } from "../../../plan/own-files.ts";
+import {
+  COMPILED_PACKAGES,
+  packed,
+  PYTHON_PACKAGES,
+  PYTHON_PACKAGES_AT_START,
+  PYTHON_PLATFORM,
+} from "../../../plan/own-files.ts";
 import { firstNames } from "../../../summary/format.ts";
+import { DESCRIPTIONS, type Description } from "../runtime/crash.ts";
 import { runPythonJob } from "../runtime/python.ts";
 import type { Inspection } from "./inspection.ts";
 
-/** The comparison may import each compiled package once. */
-const TIMEOUT_MS = 300_000;
+/** The comparison may download a wheel for each compiled package. */
+const TIMEOUT_MS = 1_800_000;
 /** A refusal for size names this many packages. */
 const MAX_NAMED = 3;
 /** The line on what stays behind names this many packages, and up to three times as many plug-ins. */
 const MAX_LEFT_NAMED = 8;
 /** So many entries of a plan's `files` are left for the authorities and the time zone. */
 const SPARE_FILES = 2;
+/** This much of the limit for compiled packages is left for their descriptions and lists of files. */
+const DESCRIPTION_BYTES = 8 * 2 ** 20;
 /** packages.py lists the version of an agent's Python under this name. */
 const PYTHON = "(python)";
 const IMAGE_HINT = `Give the agents an image with them: ${BUILD_PYTHON_IMAGE}`;
@@ -33,7 +45,7 @@ export interface Package {
   /**
    * The agents use their own version of what `locust` needs, and of a `kept` package. An `overlapping` one has modules of
    * the former under another name. An `unsuitable` one does not support their Python. An `unwanted` one was not imported,
-   * and belongs to the system or is compiled.
+   * and belongs to the system or is compiled. A `compiled` one has no files that run on the agents.
    */
   readonly state: "sent" | "locust" | "kept" | "overlapping" | "compiled" | "unsuitable" | "unwanted";
   /** The versions of Python that it supports. */
@@ -49,6 +61,10 @@ export interface Package {
   /** True if it has a .pth file, or is imported with Locust. */
   readonly actsAtStart: boolean;
   readonly files: readonly (readonly [name: string, path: string])[];
+  /** For a package that travels with its compiled parts, the tags of its wheel. */
+  readonly tags: readonly string[] | null;
+  /** Why a compiled package cannot travel. It is null if none can. */
+  readonly reason: string | null;
   /** These lie outside the folder of packages, and stay behind. Their names are relative to Python's prefix. */
   readonly dataFiles: readonly string[];
 }
@@ -62,6 +78,8 @@ interface Comparison {
 export interface UserPython extends Pick<Inspection, "imports"> {
   readonly env: Variables;
   readonly maxBytes?: number | undefined;
+  /** Receives a line for each wheel that is downloaded. */
+  readonly note?: ((text: string) => void) | undefined;
 }
 
 const titleOf = ({ name, version }: Package): string => `${name} ${version}`.trim();
@@ -75,23 +93,28 @@ function dataOf({ name, dataFiles, isImported, isPlugIn }: Package): string[] {
 /** @throws LoadswarmError PLAN_INVALID, PLAN_TOO_LARGE, PLAN_UNREADABLE */
 export async function withPackages(
   loaded: LoadedPlan,
-  { imports, env, maxBytes = MAX_FILES_BYTES }: UserPython,
+  { imports, env, maxBytes = MAX_FILES_BYTES, note }: UserPython,
   ofAgents: Installed,
   warn: (text: string) => void,
 ): Promise<LoadedPlan> {
+  const cache = PYTHON_PLATFORM in ofAgents ? join(cacheFolder(), "wheels") : null;
   const { packages, looseFiles } = await runPythonJob<Comparison>({
     python: imports.python,
     module: "packages",
     cwd: ".",
     env,
-    input: { ...imports, ofAgents },
+    input: { ...imports, ofAgents, cache, maxCompiledBytes: LIMITS.compiledBytes },
+    onOutput: (line, stream) => stream === "stdout" && line.startsWith("Getting ") && note?.(line),
     timeoutMs: TIMEOUT_MS,
   });
   checkLacking(packages, ofAgents[PYTHON]!, warn);
-  const pure = packages.filter(({ state }) => state === "sent");
-  const isWhole = excessOf(loaded, pure, maxBytes) === null;
-  const sent = isWhole ? pure : pure.filter(({ isImported }) => isImported);
-  const excess = excessOf(loaded, sent, maxBytes);
+  const able = packages.filter(({ state }) => state === "sent");
+  // Only its archive tells how large a compiled package is on its way.
+  const archives = new Map<Package, Uint8Array>();
+  for (const each of able) if (each.tags !== null) archives.set(each, await archiveOf(entriesOf(each)));
+  const isWhole = excessOf(loaded, able, archives, maxBytes) === null;
+  const sent = isWhole ? able : able.filter(({ isImported }) => isImported);
+  const excess = excessOf(loaded, sent, archives, maxBytes);
   if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, IMAGE_HINT);
   const unsent = packages.filter((each) => !sent.includes(each));
   const unsentFiles = [...looseFiles, ...sent.flatMap(dataOf)];
@@ -99,14 +122,19 @@ export async function withPackages(
     if (text !== null) warn(text);
   if (sent.length === 0) return loaded;
   const hasRoom = Object.keys(loaded.plan.files ?? {}).length + sent.length + SPARE_FILES <= LIMITS.files;
-  const groups = Map.groupBy(
-    sent,
-    ({ name, actsAtStart }) => (actsAtStart ? PYTHON_PACKAGES_AT_START : PYTHON_PACKAGES) + (hasRoom ? name : "all"),
-  );
-  const files = Array.from(groups, ([name, group]) => [name, packed(group.flatMap(contentOf))]);
+  const groups = Map.groupBy(sent, (each) => folderOf(each) + (hasRoom ? each.name : "all"));
+  const files: [string, Uint8Array][] = [];
+  for (const [name, group] of groups) {
+    if (!name.startsWith(COMPILED_PACKAGES)) files.push([name, packed(group.flatMap(contentOf))]);
+    else files.push([name, hasRoom ? archives.get(group[0]!)! : await archiveOf(group.flatMap(entriesOf))]);
+  }
   const added = withBlobs(loaded.document, Object.fromEntries(files), maxBytes);
   const parsed = parseOrThrow(added.document, loaded.plan.name, null);
   return { ...loaded, plan: parsed.plan, document: parsed.document, blobs: new Map([...loaded.blobs, ...added.blobs]) };
+}
+
+function folderOf({ tags, actsAtStart }: Package): string {
+  return tags !== null ? COMPILED_PACKAGES : actsAtStart ? PYTHON_PACKAGES_AT_START : PYTHON_PACKAGES;
 }
 
 /** Refuses a test that has imported a package that cannot travel. Another one may run without it, so it gets a warning. */
@@ -115,9 +143,13 @@ function checkLacking(packages: readonly Package[], python: string, warn: (text:
     ({ state, isOfTest }) => isOfTest && (state === "compiled" || state === "unsuitable"),
   );
   if (lacking.length === 0) return;
-  const compiled = lacking.filter(({ state }) => state === "compiled").map(titleOf);
+  const compiled = lacking.filter(({ state, reason }) => state === "compiled" && reason === null).map(titleOf);
+  const none = "the agents lack compiled packages, which travel neither in a Job nor to a swarm with agents of 0.9";
   const problems = [
-    ...(compiled.length > 0 ? [`the agents lack compiled packages, which cannot travel: ${compiled.join(", ")}`] : []),
+    ...(compiled.length > 0 ? [`${none}: ${compiled.join(", ")}`] : []),
+    ...lacking
+      .filter(({ reason }) => reason !== null)
+      .map((each) => `the agents lack ${titleOf(each)}, which ${each.reason}`),
     ...lacking
       .filter(({ state }) => state === "unsuitable")
       .map((each) => `${titleOf(each)} needs Python ${each.python}, and the agents have Python ${python}`),
@@ -159,18 +191,27 @@ function leftBehindText(unsent: readonly Package[], files: readonly string[], of
 }
 
 /** Says how `sent` exceeds a limit, or returns null if it does not. */
-function excessOf({ blobs }: LoadedPlan, sent: readonly Package[], maxBytes: number): string | null {
+function excessOf(
+  { blobs }: LoadedPlan,
+  sent: readonly Package[],
+  archives: ReadonlyMap<Package, Uint8Array>,
+  maxBytes: number,
+): string | null {
   const sum = (sizes: Iterable<number>): number => [...sizes].reduce((a, b) => a + b, 0);
   const sizes = sent.map((each) => ({
     title: titleOf(each),
     // The index of a packed file has each name too.
-    bytes: sum(each.files.map(([name, path]) => (statsOf(path)?.size ?? 0) + 2 * name.length + 20)),
+    bytes:
+      archives.get(each)?.length ??
+      sum(each.files.map(([name, path]) => (statsOf(path)?.size ?? 0) + 2 * name.length + 20)),
     files: each.files.length,
+    unpacked: each.tags === null ? 0 : sum(each.files.map(([, path]) => statsOf(path)?.size ?? 0)),
   }));
   const inMiB = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
   const limits = [
     ["bytes", maxBytes, sum(blobs.values().map(({ length }) => length)), inMiB],
-    ["files", LIMITS.packedFiles, sent.length, (count: number) => `${count} files`],
+    ["unpacked", LIMITS.compiledBytes, DESCRIPTION_BYTES, inMiB],
+    ["files", LIMITS.packedFiles, 2 * sent.length, (count: number) => `${count} files`],
   ] as const;
   for (const [key, limit, used, shown] of limits) {
     const total = sum(sizes.map((each) => each[key]));
@@ -184,11 +225,24 @@ function excessOf({ blobs }: LoadedPlan, sent: readonly Package[], maxBytes: num
   return null;
 }
 
+function contentOf(each: Package): (readonly [string, Uint8Array])[] {
+  return [
+    ...each.files.map(([name, path]) => [name, readBlob(path, "The agents lack it.")] as const),
+    ...recordOf(each),
+  ];
+}
+
+/** Lists what goes into the archive of a compiled package. By its description an agent checks that it can run it. */
+function entriesOf(each: Package): (readonly [string, string | Uint8Array])[] {
+  const tops = [...new Set(each.files.map(([name]) => name.split(/[./]/)[0]!))].filter((top) => /^\w+$/.test(top));
+  const description: Description = { title: titleOf(each), tags: each.tags!, modules: tops };
+  return [...each.files, ...recordOf(each), [`${DESCRIPTIONS}/${each.name}`, Buffer.from(JSON.stringify(description))]];
+}
+
 /** Writes the list RECORD anew, because the installed one depends on where the package was installed. */
-function contentOf({ files }: Package): (readonly [string, Uint8Array])[] {
-  const contents = files.map(([name, path]) => [name, readBlob(path, "The agents lack it.")] as const);
+function recordOf({ files }: Package): (readonly [string, Uint8Array])[] {
   const metadata = files.find(([name]) => /^[^/]+\.dist-info\/METADATA$/.test(name))?.[0];
-  if (metadata === undefined) return contents;
+  if (metadata === undefined) return [];
   const record = files.map(([name]) => `"${name.replaceAll('"', '""')}",,\n`).join("");
-  return [...contents, [metadata.replace(/METADATA$/, "RECORD"), Buffer.from(record)]];
+  return [[metadata.replace(/METADATA$/, "RECORD"), Buffer.from(record)]];
 }

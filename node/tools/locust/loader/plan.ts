@@ -89,8 +89,8 @@ function packagesOf(
 ): Pick<LoadedPlan, "imports" | "withInstalled"> {
   return {
     imports: imports.ofTest,
-    withInstalled: (loaded, ofAgents, warn, limit = maxBytes) =>
-      withPackages(loaded, { imports, env, maxBytes: limit }, ofAgents, warn),
+    withInstalled: (loaded, ofAgents, warn, limit = maxBytes, note) =>
+      withPackages(loaded, { imports, env, maxBytes: limit, note }, ofAgents, warn),
   };
 }
 

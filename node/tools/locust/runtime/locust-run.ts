@@ -16,6 +16,7 @@ import type { Plan, Scenario } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
 import { FILE_CHANNEL, LOGS_OUTPUT, RETURNS_FILES } from "../plan/variables.ts";
 import { BatchRecorder } from "./batches.ts";
+import { placeOfCrash } from "./crash.ts";
 import type { OwnMessage, SwarmUsers } from "./messages.ts";
 import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
@@ -53,7 +54,7 @@ export class LocustRun implements ChildTest {
   constructor(run: string, plan: Plan, inputs: RunInputs, options: LocustRunOptions) {
     const { python, workers } = options;
     const box = RETURNS_FILES in settingsOf(plan).env ? options.mailboxOf?.(run) : null;
-    this.#workspace = createWorkspace(plan, inputs.files, python, {
+    this.#workspace = createWorkspace(plan, inputs, python, {
       mailbox: box ? { box, channel: FILE_CHANNEL } : null,
       warn: (text) => options.onLog?.(run, [{ level: "warn", text }]),
     });
@@ -66,12 +67,10 @@ export class LocustRun implements ChildTest {
     this.#zone = (plan.zones && inputs.zone) ?? "";
     this.#schedule = new UserSchedule(plan);
     this.metered = [this.#schedule.metered];
-    this.command = pythonCommand({
-      python: python.path,
-      module: "worker",
-      cwd,
-      env: { ...env, ...agentVariables(inputs) },
-    });
+    this.command = {
+      ...pythonCommand({ python: python.path, module: "worker", cwd, env: { ...env, ...agentVariables(inputs) } }),
+      placeOfCrash: (lines) => placeOfCrash(lines, folder?.packages ?? null),
+    };
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
     // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.

@@ -31,7 +31,7 @@ export interface Workspace {
 
 export function createWorkspace(
   plan: Plan,
-  files: RunInputs["files"],
+  { files, archives }: Pick<RunInputs, "files" | "archives">,
   python: ProgramSettings,
   toCommand: Pick<FolderOptions, "mailbox" | "warn">,
 ): Workspace {
@@ -39,7 +39,7 @@ export function createWorkspace(
   const own = python.isLocal ? rootOfOriginals(plan, locust.cwd, locust.files) : null;
   const folder =
     own === null
-      ? new RunFolder({ prefix: "loadswarm-locust-", inputs: files, folders: [locust.cwd], ...toCommand })
+      ? new RunFolder({ prefix: "loadswarm-locust-", inputs: files, archives, folders: [locust.cwd], ...toCommand })
       : null;
   const root = own ?? folder!.root;
   const fresh = { ...machineVariables(python.path), HOME: folder?.home };

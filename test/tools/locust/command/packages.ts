@@ -28,7 +28,8 @@ export function installed(name, files, { fields = "", tag = "py3-none-any", vers
   return Object.fromEntries(entries.map(([path, text]) => [`site-packages/${path}`, text]));
 }
 
-const NATIVE = { tag: "cp311-cp311-manylinux_2_17_x86_64" };
+/** Such a package was built on the user's machine, and cannot travel. */
+const NATIVE = { tag: "cp311-cp311-linux_x86_64" };
 
 export const PACKAGES = {
   ...installed(

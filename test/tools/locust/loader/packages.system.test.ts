@@ -7,7 +7,12 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import "../../../../node/tools/table.ts";
 import { load } from "../../../../node/loader/load.ts";
-import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START, unpacked } from "../../../../node/plan/own-files.ts";
+import {
+  PYTHON_PACKAGES,
+  PYTHON_PACKAGES_AT_START,
+  PYTHON_PLATFORM,
+  unpacked,
+} from "../../../../node/plan/own-files.ts";
 import { installedPackages } from "../../../../node/tools/locust/runtime/workspace.ts";
 import { LOCUST_1, LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
 import { installed, PACKAGES, virtualPythonIn } from "../command/packages.ts";
@@ -21,14 +26,14 @@ const atStart = (name) => PYTHON_PACKAGES_AT_START.slice(PYTHON_PACKAGES.length)
 
 async function loadedWith(
   head,
-  { python = LOCUST_2.python, inTask = "pass", packages = folder, ofAgents = python, ...options } = {},
+  { python = LOCUST_2.python, inTask = "pass", packages = folder, ofAgents = python, env: own = {}, ...options } = {},
 ) {
   const file = join(project, "locustfile.py");
   const user = `class Visitor(User):\n    @task\n    def visit(self):\n        ${inTask}\n`;
   writeFileSync(file, `from locust import User, task\n${head}\n${user}`);
   // Python would take its bytecode of the previous file, if that had the same size and was written in the same second.
   rmSync(join(project, "__pycache__"), { recursive: true, force: true });
-  const env = { PATH: process.env.PATH, PYTHONPATH: `${packages}/site-packages` };
+  const env = { PATH: process.env.PATH, PYTHONPATH: `${packages}/site-packages`, ...own };
   const loaded = await load(file, { python, ...options }, { env });
   assert.ok(loaded.ok, JSON.stringify(loaded.diagnostics));
   const stock = await (listings[ofAgents] ??= installedPackages(ofAgents));
@@ -94,17 +99,21 @@ describe("a locustfile with packages", LOCUST_2, () => {
     const { sentTo } = await loadedWith("try:\n    import models\nexcept ImportError:\n    pass", {
       inTask: "import speedy",
     });
-    await assert.rejects(sentTo(), { message: /cannot travel: core 1\.0, speedy 1\.0$/, hint: /requirements\.txt/ });
+    await assert.rejects(sentTo(), {
+      message: /lack core 1\.0, which is no wheel for .* from an index; the agents lack speedy 1\.0, /,
+      hint: /requirements\.txt/,
+    });
+    await assert.rejects(sentTo({ [PYTHON_PLATFORM]: undefined }), /agents of 0\.9: core 1\.0, speedy 1\.0$/);
     const { names, warnings } = await sentTo({ models: "0.5", core: "0.5" });
     assert.ok(!names.includes("models"));
     assert.match(
       warnings.join("\n"),
-      /speedy 1\.0; the run ends if a task.*\n.*own core 0\.5 .*models 0\.5 \(yours is 1\.0\)/,
+      /speedy 1\.0, .*; the run ends if a task.*\n.*own core 0\.5 .*models 0\.5 \(yours is 1\.0\)/,
     );
   });
 
   it("is refused if a library cannot do without a compiled package that it does not require", async () => {
-    await assert.rejects((await loadedWith("import client")).sentTo(), /cannot travel: speedy 1\.0$/);
+    await assert.rejects((await loadedWith("import client")).sentTo(), /the agents lack speedy 1\.0, /);
   });
 
   it("is refused for another Python and for size, by name", async () => {
@@ -119,11 +128,15 @@ describe("a locustfile with packages", LOCUST_2, () => {
       ...installed("words", { "words.py": "", "../share/man/words.1": "", "../share/words/en.txt": "" }),
       ...installed("fork", { "h11/__init__.py": "", "wsproto/__init__.py": "" }),
       ...installed("tokens", { "tokens.py": "try:\n    import cipher.core\nexcept ImportError:\n    pass" }),
-      ...installed("cipher", {
-        "cipher/__init__.py": "",
-        "cipher/core.py": "from . import _rust",
-        "cipher/_rust.abi3.so": "",
-      }),
+      ...installed(
+        "cipher",
+        {
+          "cipher/__init__.py": "",
+          "cipher/core.py": "from . import _rust",
+          "cipher/_rust.abi3.so": "",
+        },
+        { tag: "cp38-abi3-linux_x86_64" },
+      ),
     });
     const { names, warnings } = await (await loadedWith("import tokens, words", { packages })).sentTo();
     assert.deepEqual(
@@ -177,9 +190,34 @@ describe("a locustfile with packages", LOCUST_2, () => {
     assert.match(warnings.join("\n"), /stay behind: .*signer.*use a virtual environment$/);
   });
 
-  it("sends PyYAML without its optional compiled module", WITH_USER_PACKAGES, async () => {
-    const files = (await (await loadedWith("import yaml", REAL)).sentTo()).filesOf("pyyaml");
+  it("takes a compiled package as it is only if that runs on the agents, and asks for no other system's", async () => {
+    const own = JSON.parse((await installedPackages(LOCUST_2.python))[PYTHON_PLATFORM]);
+    const tag = `cp38-abi3-${own.systems[0]}`;
+    const packages = folderWith({
+      ...installed(
+        "fits",
+        { "fits.py": "import windows" },
+        { tag, fields: 'Requires-Dist: windows; os_name == "nt"\n' },
+      ),
+      ...installed("windows", { "windows.py": "" }, { tag: "cp38-abi3-win_amd64" }),
+      ...installed("forged", { "forged.py": "", "forged-1.0.dist-info/INSTALLER": "conda\n" }, { tag }),
+    });
+    const env = { PIP_NO_INDEX: "1", PIP_CONFIG_FILE: "/dev/null" };
+    const { sentTo } = await loadedWith("import fits", { packages, env });
+    for (const more of [{}, { fits: "0.9" }]) {
+      const { names, warnings } = await sentTo(more);
+      assert.deepEqual([names, warnings], [["compiled/fits"], []]);
+    }
+    const other = { [PYTHON_PLATFORM]: JSON.stringify({ ...own, systems: ["manylinux_2_17_riscv64"] }) };
+    await assert.rejects(sentTo(other), /lack fits 1\.0, which is no wheel for Python \S+ on manylinux_2_17_riscv64/);
+    const ofConda = await loadedWith("import forged", { packages, env });
+    await assert.rejects(ofConda.sentTo(), /lack forged 1\.0, which has no wheel for/);
+  });
+
+  it("sends PyYAML without its optional compiled module where that cannot travel", WITH_USER_PACKAGES, async () => {
+    const older = { [PYTHON_PLATFORM]: undefined };
+    const files = (await (await loadedWith("import yaml", REAL)).sentTo(older)).filesOf("pyyaml");
     assert.deepEqual([files.includes("yaml/loader.py"), files.filter((name) => name.endsWith(".so"))], [true, []]);
-    await assert.rejects((await loadedWith("import yaml.cyaml", REAL)).sentTo(), /cannot travel: pyyaml/);
+    await assert.rejects((await loadedWith("import yaml.cyaml", REAL)).sentTo(older), /: pyyaml/);
   });
 });

@@ -20,3 +20,7 @@ for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
 it("hands out each iteration once, and reads Requires-Python as pip does", LOCUST_2, async () => {
   await assert.doesNotReject(run(LOCUST_2.python, "budget.py"));
 });
+
+it("reads markers and the tags of wheels as pip does", LOCUST_2, async () => {
+  await assert.doesNotReject(run(LOCUST_2.python, "drawn_markers.py"));
+});

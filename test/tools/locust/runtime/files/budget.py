@@ -10,7 +10,7 @@ from packaging.specifiers import SpecifierSet
 os.dup2(0, 3)
 os.dup2(1, 4)
 from loadswarm_locust.iterations import Budget  # noqa: E402
-from loadswarm_locust.packages import accepts  # noqa: E402
+from loadswarm_locust.platforms import accepts  # noqa: E402
 
 
 def play(chance):

@@ -10,14 +10,15 @@ from contextlib import suppress
 from functools import cached_property
 from importlib import metadata
 from pathlib import Path
-from typing import Any, Container, Iterable, Iterator
+from typing import Any, Container, Iterable, Iterator, Mapping, NamedTuple
 
 from .imports import locations_of, top_of
 from .loading import is_installed, is_own_file
+from .platforms import applies
 
 BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
 #: These files differ between two installations of one package, and direct_url.json may hold a password.
-_OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_cache\.json)$|(^|/)__pycache__/")
+_OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_\w+\.json)$|(^|/)__pycache__/")
 #: A package installs these below Python's prefix for other programs, and does not read them.
 _FOR_OTHER_PROGRAMS = re.compile(
     r"(bin|Scripts|include|man|docs?|share/(man|doc|licenses)|(share|etc)/jupyter)/|[^/]*$"
@@ -68,6 +69,13 @@ def _in_namespaces(folder: str, name: str) -> dict[str, str]:
 def _files_below(root: str, name: str) -> Iterator[str]:
     path = Path(root, name)
     return (each.relative_to(root).as_posix() for each in [path, *path.rglob("*")] if each.is_file())
+
+
+class Requirement(NamedTuple):
+    name: str
+    extra: str
+    #: The versions that it allows, such as `>=1.2,<2`.
+    specifier: str
 
 
 class Package:
@@ -179,9 +187,22 @@ class Package:
         return any(not group.endswith("_scripts") for group in groups)
 
     @cached_property
+    def tags(self) -> list[str]:
+        return re.findall(r"^Tag: (\S+)", self._text("WHEEL"), re.MULTILINE)
+
+    @cached_property
     def is_compiled(self) -> bool:
-        tags = re.findall(r"^Tag: (\S+)", self._text("WHEEL"), re.MULTILINE)
-        return any(map(BINARY.search, self.files)) or not all(tag.endswith("-any") for tag in tags)
+        return any(map(BINARY.search, self.files)) or not all(tag.endswith("-any") for tag in self.tags)
+
+    @property
+    def installer(self) -> str:
+        return self._text("INSTALLER").strip()
+
+    @property
+    def is_from_index(self) -> bool:
+        """Returns False if it came from a folder, a file or a URL. Conda's packages name the folder of their build."""
+        is_direct = self._text("direct_url.json") and self.installer != "conda"
+        return bool(self.version) and not is_direct and not self.sources
 
     @property
     def python(self) -> str:
@@ -189,18 +210,21 @@ class Package:
             return "=={}.{}.*".format(*sys.version_info)
         return str(self.fields.get("Requires-Python") or "")
 
-    def requirements(self, extra: str) -> Iterator[tuple[str, str]]:
-        """Yields each name and extra that it needs."""
+    def requirements(self, extra: str | None, markers: Mapping[str, str]) -> Iterator[Requirement]:
+        """Yields what it needs on a platform for one extra, or for all with None."""
         for line in self.fields and self._distribution.requires or []:
             text, _, marker = line.partition(";")
             extras = [normalised(each) for each in re.findall(r"""extra\s*==\s*["']([^"']+)""", marker)]
-            match = re.match(r"\s*([\w.-]+)\s*(?:\[([^\]]*)\])?", text)
-            if match and extra in (extras or [""]):
-                yield from ((normalised(match[1]), normalised(e.strip())) for e in ["", *(match[2] or "").split(",")])
+            match = re.match(r"\s*(\w[\w.-]*)\s*(?:\[([^\]]*)\])?(.*)", text)
+            if match and extra in (None, *(extras or [""])) and applies(marker, markers):
+                for each in ["", *(match[2] or "").split(",")]:
+                    yield Requirement(normalised(match[1]), normalised(each.strip()), re.sub(r"[()\s]", "", match[3]))
 
 
 class Installation:
-    def __init__(self, path: Iterable[str]) -> None:
+    def __init__(self, path: Iterable[str], markers: Mapping[str, str] | None = None) -> None:
+        """Requirements count if they apply to a platform with these `markers`. Without any, all count."""
+        self._markers = markers or {}
         self.by_name: dict[str, Package] = {}
         self._linked: list[str] = []
         for root in filter(os.path.isdir, path):
@@ -260,12 +284,21 @@ class Installation:
             if path.suffix == ".py" or any(line.startswith("import") for line in _lines_of(str(path)))
         )
 
+    def of_other_platforms(self) -> set[str]:
+        """Returns the names of the packages that others require, but not on the platform of the markers."""
+        anywhere, here = (
+            {each.name for package in self.by_name.values() for each in package.requirements(None, markers)}
+            for markers in ({}, self._markers)
+        )
+        return anywhere - here
+
     def closure(self, packages: Iterable[Package], ends: Container[Package] = ()) -> set[Package]:
         """Returns the packages and all that they need, except Locust and what only `ends` need."""
         seen = {(each, "") for each in packages}
         waiting = list(seen)
         for package, extra in waiting:
-            for name, its_extra in () if package in ends and not extra else package.requirements(extra):
+            requirements = () if package in ends and not extra else package.requirements(extra, self._markers)
+            for name, its_extra, _ in requirements:
                 if name != "locust" and name in self.by_name and (self.by_name[name], its_extra) not in seen:
                     seen.add((self.by_name[name], its_extra))
                     waiting.append((self.by_name[name], its_extra))

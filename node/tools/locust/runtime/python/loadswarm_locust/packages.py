@@ -15,12 +15,17 @@ from pathlib import Path
 from typing import Any, Iterable
 
 from . import pipe
+from .compiled import Compiled
 from .installation import BINARY, Installation, Package
+from .platforms import Platform, accepts, own_platform
+from .wheels import Wheels
 
 #: The list of an agent's packages has its Python's version under this name, which no package can have.
 PYTHON = "(python)"
 #: Under this name it has the names of Locust and of all that Locust needs, separated by spaces.
 OF_LOCUST = "(locust)"
+#: Under this name it has its `Platform` as JSON, if compiled packages can travel to it.
+PLATFORM = "(platform)"
 _VERSION = "{}.{}.{}".format(*sys.version_info)
 #: A trial import that takes longer than this counts as failed.
 PROBE_SECONDS = 30
@@ -59,20 +64,6 @@ def can_import(
     return False
 
 
-def accepts(specifiers: str, version: str) -> bool:
-    """Returns whether a version of Python meets a package's Requires-Python."""
-    have = [int(part) for part in re.findall(r"\d+", version)[:3]]
-    for operator, text, star in re.findall(r"([<>=!~]+)\s*(\d+(?:\.\d+)*)(\.\*)?", specifiers):
-        wanted = [int(part) for part in text.split(".")]
-        full = (wanted + [0, 0])[:3]
-        is_equal = have[: len(wanted)] == wanted if star else have == full
-        is_compatible = have >= full and have[: len(wanted) - 1] == wanted[:-1]
-        results = {"<": have < full, "<=": have <= full, ">": have > full, ">=": have >= full, "~=": is_compatible}
-        if not {**results, "==": is_equal, "!=": not is_equal}.get(operator, True):
-            return False
-    return True
-
-
 def works_as_source(package: Package, named: set[str], loaded: set[str]) -> bool:
     """Tries a package without its compiled modules, which PyYAML, for example, has only for speed."""
     binaries = {name: path for name, path in package.files.items() if BINARY.search(name)}
@@ -106,12 +97,15 @@ def system_folders() -> set[str] | None:
 
 def listing(here: Installation) -> dict[str, str]:
     versions = {name: package.version for name, package in here.by_name.items()}
+    if platform := own_platform():
+        versions[PLATFORM] = json.dumps(platform._asdict())
     return {**versions, PYTHON: _VERSION, OF_LOCUST: " ".join(sorted(each.name for each in here.of_locust()))}
 
 
 def compare(job: dict[str, Any]) -> dict[str, Any]:
     """Describes each package that the agents lack, or have in another version (see loader/packages.ts)."""
-    here = Installation(job["path"])
+    platform = Platform(**json.loads(job["ofAgents"][PLATFORM])) if PLATFORM in job["ofAgents"] else None
+    here = Installation(job["path"], platform.markers if platform else None)
     named, loaded, shared = set(job["named"]), set(job["loaded"]), system_folders()
     # The .pth file of setuptools loads this module into every Python, even if the test does not use setuptools.
     owners = here.owners_of(loaded - {"_distutils_hack"})
@@ -129,25 +123,40 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     # pip is in nearly every environment, each time in another version, and an agent installs nothing.
     others = {each for each in here.by_name.values() if each.name != "pip" or each in of_test} - same
     in_environment = {each for each in others if shared is not None and each.root not in shared}
-    # Each compiled package costs a trial import, so it must be in use or be one that a library may find.
+    # A compiled package that cannot travel costs a trial import, so it must be in use or be a plug-in.
     offered = {each for each in in_environment if not each.is_compiled or each.has_entry_points or each.has_pth}
     wanted = here.closure(imported | offered, ends=fixed)
+    suitable = {each for each in others if accepts(each.python, theirs[PYTHON])}
+    compiled = None
+    if platform:
+        prefers_uv = any(each.installer == "uv" for each in in_environment | locust)
+        compiled = Compiled(platform, Wheels(platform, job["cache"], prefers_uv))
+        candidates = {each for each in ((wanted | in_environment) & suitable) - fixed if each.is_compiled}
+        candidates = {each for each in candidates if each.name not in reserved and not each.modules & reserved_modules}
+        compiled.find(candidates, imported, job["maxCompiledBytes"])
+    found, reasons = (compiled.found, compiled.reasons) if compiled else ({}, {})
+    # The agents do not miss a package such as pywin32.
+    foreign = here.of_other_platforms() if reasons else set()
+    others -= {each for each in reasons.keys() - of_test if each.name in foreign}
+    # pydantic, for example, works with only one version of its compiled core. So both are replaced, or neither.
+    stuck = {each for each in others - locust if each.is_compiled and each not in found}
+    kept = {each for each in present & others & wanted if each not in suitable or here.closure([each]) & stuck}
+    kept |= here.closure(kept) & present & found.keys()
 
     def state_of(package: Package) -> str:
         if package.name in reserved:
             return "locust"
+        if package in kept:
+            return "kept"
+        if package in found:
+            return "sent"
         if package not in wanted:
             return "compiled" if package in in_environment and package not in present else "unwanted"
-        is_suitable = accepts(package.python, theirs[PYTHON])
-        # pydantic, for example, works with only one version of its compiled core.
-        is_tied = any(each.is_compiled for each in here.closure([package]) - locust)
-        if package in present and (is_tied or not is_suitable):
-            return "kept"
         if package.modules & reserved_modules:
             return "overlapping"
-        if package.is_compiled and not works_as_source(package, named, loaded):
-            return "compiled"
-        return "sent" if is_suitable else "unsuitable"
+        if package not in suitable:
+            return "unsuitable"
+        return "compiled" if package.is_compiled and not works_as_source(package, named, loaded) else "sent"
 
     packages = sorted(others, key=lambda each: (each.name != "locust", each.name))
     with ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -157,6 +166,19 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
         names = sorted({each for name in named for each in (name, name.rpartition(".")[0])} & loaded)
         if not can_import(names, [module for each in lacking for module in each.modules]) and can_import(names):
             of_test |= lacking
+    for parent in [each for each in packages if states[each] == "sent"] if compiled else []:
+        assert compiled
+        known = {"locust", *theirs, *here.by_name}
+        for further, reason in compiled.further(parent, known).items():
+            # Two packages may require the same one.
+            package = next((each for each in states if each.name == further.name), further)
+            states.setdefault(package, "compiled" if reason else "sent")
+            if reason:
+                reasons[package] = reason
+            elif package.is_compiled:
+                found[package] = package
+            for group in (imported, of_test, owners):
+                group.update([package] if parent in group else [])
     # The .pth file of setuptools only concerns the building of packages.
     at_start = here.owners_of(job["loadedAtStart"]) | {each for each in packages if each.has_pth}
     at_start -= {here.by_name.get("setuptools")}
@@ -164,6 +186,11 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     def can_travel(name: str) -> bool:
         # An agent runs sitecustomize, which it must not do if another one hides it here, as Debian's does.
         return not BINARY.search(name) and (re.split(r"[./]", name)[0] != "sitecustomize" or "sitecustomize" in loaded)
+
+    def files_of(package: Package) -> list[tuple[str, str]]:
+        if package in found:
+            return list(found[package].files.items())
+        return [each for each in package.files.items() if can_travel(each[0])]
 
     described = [
         {
@@ -176,7 +203,9 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
             "isLoaded": package in owners,
             "isPlugIn": package.has_entry_points or (package.has_pth and package in at_start),
             "actsAtStart": package in at_start,
-            "files": [each for each in package.files.items() if can_travel(each[0])] if state == "sent" else [],
+            "files": files_of(package) if state == "sent" else [],
+            "tags": compiled.tags_of(found[package]) if compiled and package in found else None,
+            "reason": reasons.get(package),
             "dataFiles": package.data_files if state == "sent" else [],
         }
         for package, state in states.items()

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import faulthandler
 import importlib.machinery
 import importlib.util
+import json
 import logging
 import os
 import sys
@@ -12,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from .loading import LoadError, describe, fire_init, hosts_of, import_locust, is_installed, load, start_opentelemetry
+from .platforms import own_platform
 from .uses import Uses
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
@@ -24,6 +27,24 @@ def _raise_open_files_limit() -> None:
 
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard if hard > 0 else max(soft, WANTED_OPEN_FILES), hard))
+
+
+def _check_compiled(folder: str) -> None:
+    """Refuses compiled packages that were chosen for another agent. loader/packages.ts writes their descriptions."""
+    packages = [json.loads(file.read_bytes()) for file in sorted(Path(folder, ".compiled").glob("*"))]
+    if not packages:
+        return
+    platform = own_platform()
+    if unfit := [each for each in packages if not (platform and platform.runs(each["tags"]))]:
+        names, own = ", ".join(each["title"] for each in unfit), platform.title if platform else "another Python"
+        message = f"this agent has {own}, and cannot run {names} for {unfit[0]['tags'][0]}"
+        raise LoadError(message, "Give all agents the same Python and architecture.")
+    if os.statvfs(folder).f_flag & getattr(os, "ST_NOEXEC", 0):
+        names = ", ".join(each["title"] for each in packages)
+        message = (
+            f"{Path(folder).parents[1]} is mounted with noexec, so set the agent's TMPDIR to a folder that can run"
+        )
+        raise LoadError(f"{message} {names}", "Or mount it with exec.")
 
 
 def _add_packages(folder: str) -> list[str]:
@@ -60,6 +81,7 @@ def _run_module(folder: str, file: Path) -> None:
 
 def _start_offline(folder: str) -> list[str]:
     """Adds the packages before Locust, whose libraries may prefer one of them. The allow-list only works afterwards."""
+    _check_compiled(folder)
     is_starting = True
 
     def refuse(event: str, _args: tuple[Any, ...]) -> None:
@@ -74,6 +96,8 @@ def _start_offline(folder: str) -> list[str]:
 
 
 def main(setup: dict[str, Any]) -> None:
+    # If compiled code crashes, crash.ts finds its package in the traceback.
+    faulthandler.enable(all_threads=False)
     _raise_open_files_limit()
     # If memory runs out, Linux should kill this process and not the agent.
     with suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:

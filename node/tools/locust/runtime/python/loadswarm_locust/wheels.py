@@ -1,0 +1,119 @@
+"""Gets wheels for the agents' platform with the user's own pip or uv, and keeps them unpacked for the next run."""
+
+from __future__ import annotations
+
+import hashlib
+import importlib.util
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from functools import cached_property
+from pathlib import Path
+
+from .installation import Installation, Package
+from .platforms import Platform
+
+#: A wheel that no run has used for this long is removed from the cache.
+KEPT_SECONDS = 30 * 86_400
+#: An index that is silent for this long counts as unreachable. pip's own settings would wait for minutes.
+SILENCE_SECONDS = 15
+#: One wheel may take this long, which allows for 100 MB on a slow line.
+DOWNLOAD_SECONDS = 600
+#: uv knows only these versions of glibc 2.
+_GLIBC_OF_UV = (*range(40, 30, -1), 28, 17)
+
+
+class NoWheelError(Exception):
+    """Its text says why a package cannot travel, and follows the package's name."""
+
+
+def _has_pip(python: str) -> bool:
+    with suppress(OSError):
+        return subprocess.run([python, "-m", "pip", "--version"], capture_output=True).returncode == 0
+    return False
+
+
+def _platform_for_uv(platform: Platform) -> str:
+    machine = platform.markers["platform_machine"].replace("arm64", "aarch64")
+    known = (minor for minor in _GLIBC_OF_UV if f"manylinux_2_{minor}_{machine}" in platform.systems)
+    other = "apple-darwin" if platform.markers["sys_platform"] == "darwin" else "unknown-linux-musl"
+    return f"{machine}-{next((f'manylinux_2_{minor}' for minor in known), other)}"
+
+
+class Wheels:
+    def __init__(self, platform: Platform, cache: str, prefers_uv: bool) -> None:
+        self._platform, self._prefers_uv = platform, prefers_uv
+        self._cache = Path(cache)
+        for entry in self._cache.glob("*/*"):
+            with suppress(OSError):
+                if entry.stat().st_mtime < time.time() - KEPT_SECONDS:
+                    (shutil.rmtree if entry.is_dir() else os.remove)(entry)
+
+    @cached_property
+    def _installer(self) -> tuple[str, list[str]]:
+        """Returns the name and the command of the tool that made the environment, since that knows the user's index."""
+        uv = shutil.which("uv") or shutil.which("uv", path=os.path.dirname(sys.executable))
+        version = self._platform.markers["python_full_version"]
+        common = ["install", "--no-deps", "--only-binary=:all:", f"--python-version={version}"]
+        of_uv = [f"--python={sys.executable}", f"--python-platform={_platform_for_uv(self._platform)}"]
+        if uv and self._prefers_uv:
+            return "uv", [uv, "pip", *common, *of_uv]
+        others = filter(None, [getattr(sys, "_base_executable", None), shutil.which("python3")])
+        python = sys.executable if importlib.util.find_spec("pip") else next(filter(_has_pip, others), None)
+        if python:
+            tags = [f"--abi={self._platform.abi}", *(f"--platform={each}" for each in self._platform.systems)]
+            quiet = ["--no-input", "--disable-pip-version-check", "--retries=1", f"--timeout={SILENCE_SECONDS}"]
+            return "pip", [python, "-m", "pip", *common, "--no-user", "--no-compile", *quiet, *tags]
+        if uv:
+            return "uv", [uv, "pip", *common, *of_uv]
+        raise NoWheelError(f"needs a wheel for {self._platform.title}, and this machine has neither pip nor uv")
+
+    def get(self, name: str, specifier: str) -> Package:
+        """Returns the package that a requirement names. Raises NoWheelError."""
+        # A specifier may have characters that a file's name cannot have.
+        entry = f"{name}-{hashlib.sha256(specifier.encode()).hexdigest()[:12]}"
+        folder = self._cache / self._platform.best_tag / entry
+        try:
+            if not folder.is_dir():
+                self._download(name + specifier, folder)
+            os.utime(folder)
+        except OSError as error:
+            raise NoWheelError(f"needs a wheel, which cannot be stored in {self._cache}: {error.strerror}") from None
+        if package := Installation([str(folder)]).by_name.get(name):
+            return package
+        raise NoWheelError(f"has a damaged wheel, so remove {folder}")
+
+    def _download(self, requirement: str, folder: Path) -> None:
+        tool, command = self._installer
+        # One write keeps the lines of several threads apart.
+        sys.stdout.write(f"Getting {re.sub('==', ' ', requirement)} for {self._platform.title} with {tool}\n")
+        folder.parent.mkdir(parents=True, exist_ok=True)
+        # What the tool prints may hold the password or token of an index, so it goes to a file and not to the terminal.
+        log = folder.with_suffix(".log")
+        # These only concern installing into an environment, which is not done here.
+        env = {**os.environ, "PIP_REQUIRE_VIRTUALENV": "0", "PIP_PREFIX": "", "PIP_ROOT": ""}
+        with tempfile.TemporaryDirectory(dir=folder.parent) as temporary:
+            target = os.path.join(temporary, "wheel")
+            with open(os.open(log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as output:
+                with suppress(subprocess.SubprocessError):
+                    line = [*command, f"--target={target}", requirement]
+                    subprocess.run(
+                        line,
+                        stdin=subprocess.DEVNULL,
+                        stdout=output,
+                        stderr=output,
+                        env=env,
+                        timeout=DOWNLOAD_SECONDS,
+                        check=True,
+                    )
+                    # Another command may have stored the same wheel meanwhile.
+                    with suppress(OSError):
+                        os.rename(target, folder)
+        if not folder.is_dir():
+            raise NoWheelError(f"has no wheel for {self._platform.title}, or {tool} cannot reach its index (see {log})")
+        log.unlink(missing_ok=True)

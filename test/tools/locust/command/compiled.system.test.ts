@@ -1,0 +1,147 @@
+// Runs locustfiles with compiled packages that only the user has. The agents have the current Python, and most of the
+// users have Python 3.8.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { after, before, describe, it } from "node:test";
+import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../../support/agents.ts";
+import { freePort } from "../../../support/free-port.ts";
+import { itNightly } from "../../../support/nightly.ts";
+import { LOCUST_1, LOCUST_2, UV_FOLDER, WITH_UV } from "../../../support/python.ts";
+import { virtualPythonIn } from "./packages.ts";
+import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
+import { buildWheels, SECRET, startIndex } from "./wheels.ts";
+
+const QUICK = {
+  name: "quick",
+  code: `import os, subprocess, sys
+def word():
+    if sys.version_info >= (3, 9): import newer
+    here = os.path.dirname(__file__)
+    return subprocess.check_output(here + "/tool.sh", text=True).strip() + open(here + ".libs/libq.so.1").read()
+def crash():
+    import ctypes
+    ctypes.string_at(0)
+`,
+  files: { "quick/tool.sh": "#!/bin/sh\necho ran", "quick.libs/libq.so.1": "-lib" },
+  fields: 'Requires-Dist: newer>=1; python_version >= "3.9"\nRequires-Dist: older; python_version < "3.9"\n',
+};
+
+const fileWith = (head, path) => `from locust import HttpUser, constant, task
+${head}
+class Visitor(HttpUser):
+    wait_time = constant(600)
+    @task
+    def visit(self):
+        self.client.get(${path})
+`;
+const cwd = folderWith({
+  "word.py": fileWith("import quick", '"/" + quick.word()'),
+  "driver.py": fileWith("import quick", `"/" + quick.word() + "/" + __import__("dri" + "ver").__name__`),
+  "crash.py": fileWith("import quick", "quick.crash()"),
+  "lacking.py": fileWith("import older", '"/"'),
+});
+
+describe("agents without the user's compiled packages", { skip: LOCUST_1.skip || LOCUST_2.skip }, () => {
+  const processes = new AgentProcesses();
+  const wheels = folderWith({});
+  const [old, current] = [folderWith({}), folderWith({})];
+  let index, first;
+  before(async () => {
+    buildWheels(LOCUST_1.python, wheels, [QUICK, { name: "older" }]);
+    buildWheels(LOCUST_2.python, wheels, [QUICK, { name: "newer" }, { name: "driver" }]);
+    const install = (python, folder, ...names) =>
+      execFileSync(python, ["-m", "pip", "install", "-q", "--no-index", "-f", wheels, "-t", folder, ...names], {
+        stdio: "pipe",
+      });
+    install(LOCUST_1.python, `${old}/site-packages`, "quick");
+    install(LOCUST_2.python, `${current}/site-packages`, "quick", "driver");
+    index = await startIndex(wheels);
+    first = await startAgentIn(processes, { name: "first" });
+    await startAgentIn(processes, { name: "second", join: [first.listen] });
+    await untilMembers(first.apiUrl, 2, 60_000);
+  });
+  after(() => Promise.all([processes.end(), index.close()]));
+
+  async function run(file, { python = LOCUST_1.python, seconds = 2, ...more } = {}) {
+    using target = await startTarget();
+    const env = {
+      ...(python === LOCUST_1.python && { PYTHONPATH: `${old}/site-packages` }),
+      PIP_CONFIG_FILE: "/dev/null",
+      PIP_INDEX_URL: index.url,
+      PIP_EXTRA_INDEX_URL: "",
+      PIP_NO_CACHE_DIR: "1",
+      XDG_CACHE_HOME: old,
+      ...more,
+    };
+    index.requested.length = 0;
+    const line = `locust --headless --only-summary -u 2 -r 100 -t ${seconds} -H ${target.url} -f ${file}`;
+    const { code, stdout, stderr } = await ours(`${line} --to ${first.apiUrl}`, { python, cwd, env });
+    const output = (stdout + stderr).replace(/\s+/g, " ");
+    assert.ok(!output.includes(SECRET), output);
+    return { code, output, received: target.received };
+  }
+  const twice = (path) => Array(2).fill(`GET ${path}`);
+
+  it("get the installed files if those fit, also of a package that only a task imports", async () => {
+    const { code, received, output } = await run("driver.py", { python: virtualPythonIn(current) });
+    assert.deepEqual([code, received, index.requested], [0, twice("/ran-lib/driver"), []], output);
+    assert.match(output, /Sending 0\.\d MiB of Python packages to the agents: .*quick/);
+  });
+
+  it("get wheels for their Python and its requirements, and a second run downloads and sends nothing", async () => {
+    const { code, received, output } = await run("word.py");
+    assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
+    assert.match(output, /Getting quick 1\.0 for Python 3\.\d\d on manylinux\S+ with pip.*Getting newer>=1 /);
+    const again = await run("word.py");
+    const asked = index.requested.filter((name) => /quick|newer/.test(name));
+    assert.deepEqual([again.code, again.received, asked], [0, twice("/ran-lib"), []], again.output);
+    assert.doesNotMatch(again.output, /Getting (quick|newer)|Sending/);
+  });
+
+  it("get them with uv if that has installed the packages", WITH_UV, async () => {
+    const folder = folderWith({});
+    const env = { PATH: `${UV_FOLDER}:${process.env.PATH}`, UV_DEFAULT_INDEX: index.url, UV_NO_CACHE: "1" };
+    const python = virtualPythonIn(folder);
+    const flags = ["--python", python, "--no-index", "-f", wheels, "--target", `${folder}/site-packages`];
+    execFileSync("uv", ["pip", "install", "-q", ...flags, "quick"], { env });
+    // The package now looks as if it was installed on a Mac.
+    writeFileSync(`${folder}/site-packages/quick-1.0.dist-info/WHEEL`, "Tag: cp39-abi3-macosx_11_0_arm64\n");
+    const { code, received, output } = await run("word.py", { python, XDG_CACHE_HOME: folder, ...env });
+    assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
+    assert.match(output, /Getting quick 1\.0 .* with uv/);
+  });
+
+  it("get no load for a package without a wheel, or if the index cannot be reached", async () => {
+    const unreachable = `http://user:${SECRET}@127.0.0.1:${await freePort()}/${SECRET}/`;
+    for (const [file, name, env] of [
+      ["lacking.py", "older", {}],
+      ["word.py", "quick", { PIP_INDEX_URL: unreachable, XDG_CACHE_HOME: folderWith({}) }],
+    ]) {
+      const { code, received, output } = await run(file, env);
+      assert.deepEqual([code, received], [104, []], output);
+      assert.match(
+        output,
+        RegExp(`${name} 1.0, which has no wheel for Python .* cannot reach its index.*docker buildx`),
+      );
+    }
+  });
+
+  it("outlive a package that crashes Python, and name it", async () => {
+    const { code, output } = await run("crash.py", { seconds: 3 });
+    assert.notEqual(code, 0, output);
+    assert.match(output, /SIGSEGV in quick 1\.0, at site-packages\/quick\/__init__\.py:9/);
+    await untilMembers(first.apiUrl, 2, 1000);
+  });
+
+  itNightly("carry the share of an agent that cannot run the packages, which names them", async () => {
+    const flags = ["--python", LOCUST_1.python];
+    await startAgentIn(processes, { name: "other", join: [first.listen], flags });
+    await untilMembers(first.apiUrl, 3, 60_000);
+    const { received, output } = await run("word.py");
+    assert.deepEqual(received, twice("/ran-lib"), output);
+    assert.match(output, /this agent has Python 3\.8 on \S+, and cannot run newer 1\.0, quick 1\.0/);
+  });
+});
