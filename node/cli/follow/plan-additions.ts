@@ -3,25 +3,12 @@
 import { type Caller, RefusedError } from "../../client/client.ts";
 import type { Io } from "../../common/io.ts";
 import type { Installed } from "../../engine/programs/program.ts";
-import { timeZoneOf } from "../../engine/programs/time-zone.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { withTimeZone } from "../../loader/files/time-zone.ts";
 
 /** An agent may have to read hundreds of jars before it can list them. */
 const LISTING_MS = 60_000;
-
-export interface Additions {
-  readonly plan: LoadedPlan;
-  /**
-   * The plan with only the files without which it cannot run. The additions change the plan's hash, by which agents
-   * know their own script and the plan of an idempotency key.
-   */
-  readonly plain: LoadedPlan;
-  readonly hasAuthorities: boolean;
-  /** True if the test has code, and the user's time zone is not that of the agent. */
-  readonly needsZone: boolean;
-}
 
 export async function withAdditions(
   caller: Caller,
@@ -30,16 +17,9 @@ export async function withAdditions(
   env: Io["env"],
   onWarning: (text: string) => void,
   onNote: (text: string) => void,
-): Promise<Additions> {
+): Promise<LoadedPlan> {
   const complete = await withInstalled(caller, loaded, onWarning, onNote);
-  const trusted = withAuthorities(complete, env);
-  const zoned = withTimeZone(trusted, env, zoneOfAgent);
-  return {
-    plan: zoned,
-    plain: complete.blobs.size > loaded.blobs.size ? complete : loaded,
-    hasAuthorities: trusted !== complete,
-    needsZone: zoned !== trusted && timeZoneOf(env) !== zoneOfAgent,
-  };
+  return withTimeZone(withAuthorities(complete, env), env, zoneOfAgent);
 }
 
 /** Asks an agent what is installed beside the program that runs the plan. */
@@ -62,8 +42,8 @@ async function withInstalled(
   try {
     return await loaded.withInstalled(loaded, await listInstalled(caller, loaded.plan), onWarning, undefined, onNote);
   } catch (error) {
-    if (!(error instanceof RefusedError)) throw error;
-    // An agent that lacks the program refuses the plan next, and says more.
-    return loaded;
+    // An agent that lacks the program answers with 400. It refuses the plan next, and says more.
+    if (error instanceof RefusedError && error.status === 400) return loaded;
+    throw error;
   }
 }

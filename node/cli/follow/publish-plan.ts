@@ -1,4 +1,4 @@
-// Publishes a plan in the form that the swarm's agents can take, and warns of what it has to leave out for that.
+// Publishes a plan with what the agents need from the user's machine, after checking that they can run it.
 
 import { needsUpgrade } from "../../agent/refusals.ts";
 import { type Call, type Caller, fetchMembers, SilenceError, unlessRefused } from "../../client/client.ts";
@@ -29,20 +29,8 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const warnOnce = (text: string): void => (given.after === undefined ? warn(text, io) : undefined);
   const asked = swarm?.members.find(({ id }) => id === swarm.self);
   if (asked !== undefined) checkLevel(given, asked);
-  const additions = await withAdditions(caller, given.plan, swarm?.timeZone, io.env, warnOnce, (text) =>
-    note(text, io),
-  );
-  const { plan, plain, hasAuthorities, needsZone } = additions;
-  try {
-    return await sendPlan(client, caller, { ...given, plan }, io);
-  } catch (error) {
-    if (plan === plain || !(error instanceof PlanError)) throw error;
-  }
-  const published = await sendPlan(client, caller, { ...given, plan: plain }, io);
-  if (hasAuthorities)
-    warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
-  if (needsZone) warn("the swarm takes this test only in the agents' own time zone", io);
-  return published;
+  const plan = await withAdditions(caller, given.plan, swarm?.timeZone, io.env, warnOnce, (text) => note(text, io));
+  return sendPlan(client, caller, { ...given, plan }, io);
 }
 
 /** An agent checks its peers' levels, but cannot know that it lacks a feature itself. @throws PlanError */

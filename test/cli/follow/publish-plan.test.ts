@@ -9,11 +9,13 @@ import { join } from "node:path";
 import { after, it } from "node:test";
 import { KEY_REUSED, needsUpgrade } from "../../../node/agent/refusals.ts";
 import { startAgent } from "../../../node/api/start.ts";
+import { withAdditions } from "../../../node/cli/follow/plan-additions.ts";
 import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
 import { uploadFiles } from "../../../node/cli/follow/upload-files.ts";
+import { RefusedError } from "../../../node/client/client.ts";
 import { FailoverClient } from "../../../node/client/failover.ts";
 import { load } from "../../../node/loader/load.ts";
-import { AUTHORITIES, PYTHON_PACKAGES } from "../../../node/plan/own-files.ts";
+import { AUTHORITIES, PYTHON_PACKAGES, TIME_ZONE } from "../../../node/plan/own-files.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -47,17 +49,25 @@ it("an Artillery file whose host the agent does not allow is refused before the 
   assert.deepEqual([code === 0, runs, connections], [false, [], 0]);
 });
 
-it("a test that the swarm knows by its hash is published again without this machine's authorities", async (t) => {
-  const publish = served.agent.commands.publish.bind(served.agent.commands);
-  t.mock.method(served.agent.commands, "publish", async (...all) =>
-    JSON.stringify(all).includes(AUTHORITIES) ? { ok: false, faults: [KEY_REUSED] } : publish(...all),
-  );
-  const io = new FakeIo({ SSL_CERT_FILE: write("authority.pem", CERTIFICATE) });
-  const scenario = "{ executor: shared-iterations, vus: 1, iterations: 1, flow: [{ get: / }] }";
-  const plan = write("plan.yml", `{ name: p, target: "https://127.0.0.1:9", scenarios: { s: ${scenario} } }`);
-  const { code, err } = await runCli(["publish", plan, "--to", served.apiUrl, "--key", "k", "--detach"], io);
-  assert.equal(code, 0, err);
-  assert.match(err, /only without the certificate authorities/);
+for (const [addition, name, env] of [
+  ["authorities", AUTHORITIES, { SSL_CERT_FILE: write("authority.pem", CERTIFICATE) }],
+  ["time zone", TIME_ZONE, { TZ: "Asia/Kathmandu" }],
+])
+  it(`a refusal is shown, and the test is not published again without this machine's ${addition}`, async (t) => {
+    const publish = t.mock.method(served.agent.commands, "publish", async () => ({ ok: false, faults: [KEY_REUSED] }));
+    const script = write("added.js", "export default () => {};");
+    const { code, err } = await runCli(["publish", script, "--to", served.apiUrl, "--detach"], new FakeIo(env));
+    assert.match(err, /key was used for another plan/);
+    const hasAddition = publish.mock.calls.map((call) => JSON.stringify(call.arguments).includes(name));
+    assert.deepEqual([code, hasAddition], [104, [true]]);
+  });
+
+it("a test is not published without its packages if the agent fails to list its own", async () => {
+  const loaded = { plan: { program: "python", targets: [] }, withInstalled: assert.fail };
+  const refusing = (status) => ({ call: () => Promise.reject(new RefusedError("", status, "no list", "", [])) });
+  await assert.rejects(withAdditions(refusing(500), loaded, undefined, {}, assert.fail), /no list/);
+  // This agent has no Python, and says so when it gets the plan.
+  assert.equal(await withAdditions(refusing(400), loaded, undefined, {}, assert.fail), loaded);
 });
 
 for (const [release, protocolLevel, source, message] of [
