@@ -12,6 +12,7 @@ import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { BUILTINS } from "./builtins.ts";
 import { scriptOf } from "./load-script.ts";
+import { SetupJson } from "./setup-json.ts";
 import { Scope } from "./vu/scope.ts";
 import type { Script } from "./vu/script.ts";
 import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
@@ -65,7 +66,8 @@ export async function callHandleSummary(
   if (outcome.kind !== "returned") throw new Error(outcome.text);
   const { result } = outcome;
   if (result === undefined || result === null) return {};
-  if (typeof result !== "object") throw new Error("handleSummary() must return an object whose keys are file names.");
+  if (typeof result !== "object" || Symbol.iterator in result)
+    throw new Error("handleSummary() must return an object whose keys are file names.");
   return Object.fromEntries(Object.entries(result).map(([name, content]) => [name, contentOf(name, content)]));
 }
 
@@ -97,8 +99,8 @@ async function callOnce(
 
 function jsonOf(result: unknown, name: string, script: Script): string | null {
   try {
-    const json = JSON.stringify(result) as string | undefined;
-    return json === undefined ? null : withMarkedSecrets(json, script.source.resources);
+    const { bundle, resources } = script.source;
+    return result === undefined ? null : withMarkedSecrets(new SetupJson(bundle.code).textOf(result), resources);
   } catch (error) {
     throw new Error(`The result of ${name}() must be plain data. ${script.describe(error)}`, { cause: error });
   }
@@ -115,6 +117,6 @@ function fitted(json: string | null): string | null {
 function contentOf(name: string, content: unknown): string | Uint8Array {
   if (typeof content === "string") return content;
   if (content instanceof ArrayBuffer) return new Uint8Array(content);
-  if (content instanceof Uint8Array) return content;
+  if (content instanceof Uint8Array || content instanceof Uint8ClampedArray) return new Uint8Array(content);
   throw new Error(`handleSummary() must give a string or an ArrayBuffer for "${name}". Use JSON.stringify() for data.`);
 }

@@ -324,6 +324,11 @@ describe("the work for a body", () => {
     assert.deepEqual(await countsOf(expression, changing(LIST)), { texts: REQUESTS, scans: 0, pages: 0 });
   });
 
+  it("is a scan, and no second parse, for a selector after the document", async () => {
+    const expression = 'r.json().a.pop(); r.json("a").pop(); return r.json("a.1.id") === 2;';
+    assert.deepEqual(await countsOf(expression, changing(LIST)), { texts: REQUESTS, scans: 2 * REQUESTS, pages: 0 });
+  });
+
   for (const page of ["r.html()", "parseHTML(r.body)"])
     it(`is no decoding and no parsing for ${page} if it repeats`, async () => {
       const expression = `return ${page}.find("a").size() === 2;`;

@@ -12,8 +12,6 @@ import {
   builtAt,
   deepestOf,
   isWorthScanning,
-  kindAt,
-  MAX_SCANS,
   type Query,
   queryAlong,
   scanned,
@@ -72,16 +70,14 @@ export class JsonBody {
     const all = scanned(bytes, path.query);
     if (all === null) return null;
     const { found, steps } = deepestOf(all, path.steps.length);
-    if (steps < path.steps.length) return [undefined];
-    // Once `json()` has been called, the arrays and objects that a selector gives are part of its document.
-    return this.document === null || kindAt(bytes, found) === "primitive" ? [builtAt(bytes, found)] : null;
+    return [steps < path.steps.length ? undefined : builtAt(bytes, found)];
   }
 
   outline({ source, isHeld, reading, query, selectorSteps }: Read): [unknown] | null {
     // The compiler takes `Array.isArray` for a test of the type.
     if (query === null || !isParseUnchanged() || Array.isArray !== isArray) return null;
     if (source === true && !isWorthScanning(this.#body, this.document?.outlines ?? 0)) return null;
-    if (typeof source === "string" && (!this.#maySelect() || (isHeld && this.document !== null))) return null;
+    if (typeof source === "string" && !this.#maySelect()) return null;
     if (!reading.shouldScan(this.#body)) return null;
     const bytes = lentBytesOf(this.#body);
     const all = scanned(bytes, query);
@@ -98,8 +94,7 @@ export class JsonBody {
     return outline;
   }
 
-  /** A later selector gives a part of the document and not a copy, so a known body gets no more scans than others. */
   #maySelect(): boolean {
-    return this.#selections < MAX_SCANS && this.document?.outlines !== Number.POSITIVE_INFINITY;
+    return isWorthScanning(this.#body, this.#selections);
   }
 }

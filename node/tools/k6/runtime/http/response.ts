@@ -124,6 +124,8 @@ export class Response extends LazyFields {
   readonly #isTaken: boolean;
   #body: unknown = UNREAD;
   #json: unknown = UNREAD;
+  /** The document for the selectors that no scan serves. The script gets only copies of its parts. */
+  #selectable: unknown = UNREAD;
   #jsonBody: JsonBody | null = null;
   /** True once the script may have replaced the body, so that the bytes that were received no longer count. */
   #mayBeReplaced = false;
@@ -175,8 +177,9 @@ export class Response extends LazyFields {
     responses.outlineOf = (response, text) => {
       if (typeof response !== "object" || response === null || !(#transfer in response)) return null;
       const read = readOf(text);
-      // Every call of `json()` reads the same document, which the script may have changed. `JSON.parse` makes a new one.
-      if (read.source !== false && (response.#json !== UNREAD || getterOf(response, "json") !== getJson)) return null;
+      // A document that has been parsed needs no scan, and the script may have changed that of `json()`.
+      const parsed = read.source === true ? response.#json : response.#selectable;
+      if (read.source !== false && (parsed !== UNREAD || getterOf(response, "json") !== getJson)) return null;
       return getterOf(response, "body") === getBody ? (response.#scannable()?.outline(read) ?? null) : null;
     };
   }
@@ -203,6 +206,7 @@ export class Response extends LazyFields {
   set body(value: unknown) {
     this.#body = value;
     this.#json = UNREAD;
+    this.#selectable = UNREAD;
     this.#jsonBody = null;
     this.#mayBeReplaced = true;
   }
@@ -234,24 +238,12 @@ export class Response extends LazyFields {
     this.#request = value;
   }
 
-  /** Parses the body. As in k6, invalid JSON throws, unless a selector is given: then the result is undefined. */
+  /** As in k6, all calls without a selector share one document, and a selector gives a new value from the body. */
   json(selector?: unknown): unknown {
-    const scanned = this.#json === UNREAD && typeof selector === "string" && this.#scannable()?.select(selector);
-    if (scanned) return scanned[0];
+    if (selector !== undefined) return this.#select(String(selector));
     if (this.#jsonBody?.document) this.#json = this.#jsonBody.document.whole();
-    if (this.#json === UNREAD) {
-      const text = this.#text("JSON");
-      // Skip parsing HTML error pages, because an exception from `JSON.parse` costs half as much as a whole request.
-      let flaw = text[0] === "<" ? "Unexpected token '<'" : null;
-      try {
-        if (flaw === null) this.#json = JSON.parse(text);
-      } catch (error) {
-        flaw = (error as Error).message;
-      }
-      if (flaw !== null && selector !== undefined) return undefined;
-      if (flaw !== null) throw jsonErrorOf(text, flaw);
-    }
-    return selector === undefined ? this.#json : select(this.#json, String(selector));
+    if (this.#json === UNREAD) this.#json = documentOf(this.#text("JSON"), true);
+    return this.#json;
   }
 
   html(selector?: unknown): Selection {
@@ -287,6 +279,13 @@ export class Response extends LazyFields {
 
   #answer(): Exchange | null {
     return this.#transfer?.failure === null ? this.#transfer.exchange : null;
+  }
+
+  #select(selector: string): unknown {
+    const scanned = this.#selectable === UNREAD && this.#scannable()?.select(selector);
+    if (scanned) return scanned[0];
+    if (this.#selectable === UNREAD) this.#selectable = documentOf(this.#text("JSON"), false);
+    return copyOf(select(this.#selectable, selector));
   }
 
   /** Returns null unless the body is the text of the bytes that were received. */
@@ -357,6 +356,28 @@ function timingsOf(exchange: Exchange | null): object {
     waiting,
     receiving,
   };
+}
+
+/** As in k6, invalid JSON throws only if `isRequired`, and otherwise gives undefined. */
+function documentOf(text: string, isRequired: boolean): unknown {
+  // Skip parsing HTML error pages, because an exception from `JSON.parse` costs half as much as a whole request.
+  let flaw = "Unexpected token '<'";
+  try {
+    if (text[0] !== "<") return JSON.parse(text);
+  } catch (error) {
+    flaw = (error as Error).message;
+  }
+  if (isRequired) throw jsonErrorOf(text, flaw);
+  return undefined;
+}
+
+/** Copies parsed JSON, several times faster than `structuredClone`. */
+function copyOf(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  const copy: Record<string, unknown> = { ...value };
+  for (const key in copy) if (typeof copy[key] === "object" && Object.hasOwn(copy, key)) copy[key] = copyOf(copy[key]);
+  return copy;
 }
 
 /** Builds k6's JSON error. The body excerpt in V8's message is removed, because errors are grouped by message. */
