@@ -42,9 +42,10 @@ export const TREND = v.object({
 
 /** A metric in the summary has one of k6's four types. Trends in summaries of 0.1.0 have no `type`. */
 export const METRIC = v.variant("type", [
-  v.object({ type: optional(v.literal("trend")), ...TREND.entries }),
+  // A metric that a script has declared to hold milliseconds has `isTime`.
+  v.object({ type: optional(v.literal("trend")), ...TREND.entries, isTime: flag }),
   // A counter or a gauge that a script declared and never used has `noData`, and its values are 0.
-  v.object({ type: v.literal("counter"), count: v.number(), rate: v.number(), noData: flag }),
+  v.object({ type: v.literal("counter"), count: v.number(), rate: v.number(), noData: flag, isTime: flag }),
   // The gauge of a query to Prometheus has `isQueried`, and no known unit.
   v.object({
     type: v.literal("gauge"),
@@ -53,6 +54,7 @@ export const METRIC = v.variant("type", [
     max: v.number(),
     noData: flag,
     isQueried: flag,
+    isTime: flag,
   }),
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);

@@ -14,6 +14,12 @@ export function customMetricsOf({ script }: Settings): ScriptSettings["metrics"]
   return script?.metrics ?? {};
 }
 
+/** Returns the custom metrics whose values are milliseconds. */
+export function timeMetricsOf(settings: Settings): readonly string[] {
+  const names = k6OptionsOf(settings)["timeMetrics"];
+  return Array.isArray(names) ? names : [];
+}
+
 /** Returns true if the user's code imports a package that needs Node, one of Node's modules or `loadswarm/script`. */
 export function usesPackages(settings: Settings): boolean {
   return k6OptionsOf(settings)["usesPackages"] === true;
@@ -33,8 +39,8 @@ export function bundleOf({ script }: Settings): string | null {
 export function withoutCode(document: string): { code?: BlobRef; sourcesHash?: string; rest: string } {
   const { script, files = {}, ...others } = JSON.parse(document);
   if (script === undefined) return { rest: document };
-  // Release 0.9 compiles the same sources without `copiesPackages`.
-  const { sourcesHash, copiesPackages: _, ...options } = script.options ?? {};
+  // Release 0.9 compiles the same sources without `copiesPackages` and `timeMetrics`.
+  const { sourcesHash, copiesPackages: _, timeMetrics: _names, ...options } = script.options ?? {};
   const { [script.bundle]: code, ...otherFiles } = files;
   return { code, sourcesHash, rest: JSON.stringify({ ...others, script: { ...script, options }, files: otherFiles }) };
 }

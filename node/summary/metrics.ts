@@ -140,23 +140,29 @@ export function phaseText({ outcome, agent, attempts, durationSeconds }: PhaseSu
   return `${outcome} ${lasted} on ${agent}${attempts > 1 ? `, attempt ${attempts}` : ""}`;
 }
 
-/** Built-in trends are times, while the unit of a custom trend is known only to its author. */
-export function trendValue(selector: string, value: number): string {
+const isDeclaredTime = (metric: object | undefined): boolean => metric !== undefined && "isTime" in metric;
+
+/** Built-in trends are times, and a custom trend is one if its script says so. */
+export function isTrendOfTimes(selector: string, trend: Trend): boolean {
+  if (isDeclaredTime(trend) || baseName(selector) === "call_duration") return true;
   // A script may have a trend of its own with the name of a token counter.
-  if (LLM_METRICS.get(baseName(selector)) === "counter") return trim(value);
-  if (baseName(selector) === "call_duration") return duration(value);
-  return isCustom(selector) && !isOfDelivery(selector) ? trim(value) : duration(value);
+  return LLM_METRICS.get(baseName(selector)) !== "counter" && (!isCustom(selector) || isOfDelivery(selector));
+}
+
+export function trendValue(selector: string, trend: Trend, statistic: keyof Trend): string {
+  return isTrendOfTimes(selector, trend) ? duration(trend[statistic]) : trim(trend[statistic]);
 }
 
 /** Returns the figures of a counter, gauge or rate as k6 prints them. */
 export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): string[] {
   switch (metric.type) {
     case "counter": {
-      const format = baseName(selector).startsWith("data_") && !isCustom(selector) ? bytes : trim;
+      const isData = baseName(selector).startsWith("data_") && !isCustom(selector);
+      const format = metric.isTime ? duration : isData ? bytes : trim;
       return [format(metric.count), `${format(metric.rate)}/s`];
     }
     case "gauge": {
-      const format = metric.isQueried ? trim : (GAUGE_UNITS.get(baseName(selector)) ?? trim);
+      const format = metric.isTime ? duration : metric.isQueried ? trim : (GAUGE_UNITS.get(baseName(selector)) ?? trim);
       return metric.noData
         ? ["no data"]
         : [format(metric.value), `min=${format(metric.min)}`, `max=${format(metric.max)}`];
@@ -188,12 +194,13 @@ export function thresholdValue(
   const aggregator = aggregatorOf(expression);
   if (isQueried(summary, name)) return trim(value);
   if (GAUGE_UNITS.has(name)) return GAUGE_UNITS.get(name)!(value);
+  const found = metricOf(summary, metric) ?? metricOf(summary, name);
+  if (isDeclaredTime(found) && aggregator !== "rate" && !(isTrend(found!) && aggregator === "count"))
+    return duration(value);
   if (name === "call_duration" && !/^(?:rate|count|value)/.test(aggregator)) return duration(value);
   if ((isCustom(name) && !isOfDelivery(name)) || LLM_METRICS.get(name) === "counter") {
     if (aggregator !== "rate") return trim(value);
-    return (metricOf(summary, metric) ?? metricOf(summary, name))?.type === "rate"
-      ? percent(value)
-      : `${trim(value)}/s`;
+    return found?.type === "rate" ? percent(value) : `${trim(value)}/s`;
   }
   if (aggregator === "rate")
     return name === "checks" || name === "http_req_failed" ? percent(value) : `${trim(value)}/s`;

@@ -136,7 +136,7 @@ const TREND_COLUMNS: Column<NamedTrend>[] = [
   ...(["avg", "min", "med", "p(90)", "p(95)", "p(99)", "p(99.9)", "max"] as const).map((field) => ({
     title: heading(field),
     value: (trend: NamedTrend) => trend[field],
-    cell: (trend: NamedTrend) => trendValue(trend.name, trend[field]),
+    cell: (trend: NamedTrend) => trendValue(trend.name, trend, field),
   })),
 ];
 

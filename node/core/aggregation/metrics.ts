@@ -15,7 +15,7 @@ import {
   UNCOUNTED_WRITES,
 } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
-import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
+import { customMetricsOf, k6OptionsOf, timeMetricsOf } from "../../plan/script-settings.ts";
 import { subMetricsOf } from "../../plan/sub-metrics.ts";
 import { queriedMetricsOf } from "../../plan/syntax/observe.ts";
 import { CALL_METRICS, GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
@@ -159,9 +159,10 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
       const reading = recorded ?? (type && EMPTY[type]);
       const queried = queriedMetricsOf(plan).includes(selector.metric) && ({ isQueried: true } as const);
       if (reading === undefined && type === "gauge") return [[selectorOf(selector), { ...UNSET_GAUGE, ...queried }]];
-      return reading === undefined
-        ? []
-        : [[selectorOf(selector), { ...metricOf(readings.quantileFor(source), reading, seconds, stats), ...queried }]];
+      if (reading === undefined) return [];
+      const unit = type !== "rate" && timeMetricsOf(plan).includes(selector.metric) && ({ isTime: true } as const);
+      const metric = metricOf(readings.quantileFor(source), reading, seconds, stats);
+      return [[selectorOf(selector), { ...metric, ...queried, ...unit }]];
     }),
   );
 }

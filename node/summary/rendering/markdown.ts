@@ -243,7 +243,7 @@ function metrics(summary: Summary): string[] {
   const selection = select(all, MAX_ROWS, ([name]) => Number(!name.includes("{")));
   return section("Metrics", ["metric", "value"], 2, selection, ([name, metric]) => {
     if (!isTrend(metric)) return [code(name), figuresOf(name, metric).join(", ")];
-    const figures = STATISTICS.map((one) => `${one}=${trendValue(name, metric[one])}`);
+    const figures = STATISTICS.map((one) => `${one}=${trendValue(name, metric, one)}`);
     return [code(name), metric.count === 0 ? "no data" : figures.join(", ")];
   });
 }

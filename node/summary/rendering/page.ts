@@ -308,7 +308,7 @@ function metrics(summary: Summary, limit: number): Markup[] {
     ...listed(
       titles[0],
       STATISTICS,
-      trends.map((trend) => [trend.name, ...STATISTICS.map((one) => trendValue(trend.name, trend[one]))]),
+      trends.map((trend) => [trend.name, ...STATISTICS.map((one) => trendValue(trend.name, trend, one))]),
     ),
     ...listed(
       titles[1],

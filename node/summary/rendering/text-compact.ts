@@ -50,7 +50,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
     return packed(`  ${style.name(name)}: `, figures, gap, style.columns);
   };
   const cells = (name: string, trend: Trend): string[] =>
-    style.trendCells?.(name, trend) ?? STATISTICS.map((each) => `${each}=${trendValue(name, trend[each])}`);
+    style.trendCells?.(name, trend) ?? STATISTICS.map((each) => `${each}=${trendValue(name, trend, each)}`);
   const metric = ([name, one]: [string, Metric]): string[] => {
     if (!isTrend(one)) return line(name, figuresOf(name, one));
     const successful = trendOf(summary, name + SUCCESSFUL);

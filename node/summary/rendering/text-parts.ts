@@ -89,7 +89,7 @@ export function metricLines(metrics: readonly NamedMetric[], style: Style, paren
 }
 
 function trendCells(selector: string, trend: Trend): string[][] {
-  return STATISTICS.map((row) => row.map((name) => `${name}=${trendValue(selector, trend[name])}`));
+  return STATISTICS.map((row) => row.map((name) => `${name}=${trendValue(selector, trend, name)}`));
 }
 
 export function shareOf(part: number, whole: number): string {

@@ -12,7 +12,7 @@ import type { LogLine } from "../../../engine/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { filesOf } from "../../../loader/files/plan-files.ts";
-import { customMetricsOf } from "../../../plan/script-settings.ts";
+import { customMetricsOf, timeMetricsOf } from "../../../plan/script-settings.ts";
 import { readDuration } from "../../../plan/syntax/units.ts";
 import type { ScriptFlags } from "../flags.ts";
 import type { LoadedScript } from "../loader/load-script.ts";
@@ -47,7 +47,7 @@ export async function afterScriptRun(
   const data = summaryData(summary, {
     options: loaded.plan.script!.options,
     setupData,
-    timeMetrics: loaded.timeMetrics ?? [],
+    timeMetrics: timeMetricsOf(loaded.plan),
     declared: customMetricsOf(loaded.plan),
     isStdOutTTY: io.stdout.isTTY === true,
     isStdErrTTY: io.stderr.isTTY === true,

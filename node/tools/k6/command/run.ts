@@ -12,7 +12,6 @@ import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { type Loaded, load } from "../../../loader/load.ts";
-import type { LoadedScript } from "../loader/load-script.ts";
 import type { UrlSource } from "../plan/url-sources.ts";
 import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
 import { variablesOfCollectors } from "./collectors.ts";
@@ -59,8 +58,8 @@ export async function run(source: string, settings: Settings, destination: Desti
       if (result.ok) return result;
       throw errorOf(result);
     },
-    follow: ({ plan, timeMetrics = [] }: Loaded & Partial<LoadedScript>, usual) => ({
-      trendCells: trendCellsOf(plan.script!.options, timeMetrics),
+    follow: ({ plan }: Loaded, usual) => ({
+      trendCells: trendCellsOf(plan.script!.options),
       inputs: [...(usual.inputs ?? []), ...inputs],
       progress: settings.flag("quiet").at(-1) === "true" ? noProgress(io) : undefined,
       exitCodeOf,

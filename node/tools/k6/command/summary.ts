@@ -1,8 +1,8 @@
 // Formats the summary for k6's flags: selected trend statistics, and the machine-readable format.
 
 import type { Trend } from "../../../core/summary-type.ts";
-import { duration } from "../../../summary/format.ts";
-import { trendValue } from "../../../summary/metrics.ts";
+import { duration, trim } from "../../../summary/format.ts";
+import { isTrendOfTimes } from "../../../summary/metrics.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 import type { K6Check, K6Group, K6Metric, K6Summary } from "./summary-data.ts";
 
@@ -16,18 +16,18 @@ const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
 const UNLISTED = ["checks", "http_req_latency", "pacing_error"];
 
 /** Returns a formatter for trends in the text summary, or undefined if the script's options do not customize it. */
-export function trendCellsOf(
-  { summaryTrendStats, summaryTimeUnit }: Readonly<Record<string, unknown>>,
-  timeMetrics: readonly string[],
-): ((selector: string, trend: Trend) => string[]) | undefined {
+export function trendCellsOf({
+  summaryTrendStats,
+  summaryTimeUnit,
+}: Readonly<Record<string, unknown>>): ((selector: string, trend: Trend) => string[]) | undefined {
   const unit = UNITS[String(summaryTimeUnit)];
   if (summaryTrendStats === undefined && unit === undefined) return undefined;
   return (selector, trend) => {
-    const isTime = trendValue(selector, 0) === duration(0) || timeMetrics.includes(selector.split("{", 1)[0]!);
+    const isTime = isTrendOfTimes(selector, trend);
     const timeText = (ms: number): string => (unit ? `${(ms / unit[1]).toFixed(2)}${unit[0]}` : duration(ms));
     return ((summaryTrendStats ?? DEFAULT_TREND_STATS) as (keyof Trend)[]).map((name) => {
       const value = trend[name];
-      return `${name}=${name === "count" ? value : isTime ? timeText(value) : trendValue(selector, value)}`;
+      return `${name}=${name === "count" ? value : isTime ? timeText(value) : trim(value)}`;
     });
   };
 }

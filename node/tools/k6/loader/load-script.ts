@@ -36,8 +36,6 @@ export interface LoadedScript extends LoadedPlan {
   readonly distribution: Distribution | null;
   /** The flags that have yet to be applied to the plan's load. */
   readonly loadFlags: LoadFlags;
-  /** The custom metrics whose values are milliseconds. */
-  readonly timeMetrics: readonly string[];
 }
 
 export interface LoadOptions {
@@ -98,7 +96,18 @@ export async function loadScript(
       warnOf,
       opened.maxBytes,
     );
-    const parts = { name, env, options, own, functions, metrics, packages: bundle.packages, sourcesHash, ...withRows };
+    const parts = {
+      name,
+      env,
+      options,
+      own,
+      functions,
+      metrics,
+      timeMetrics,
+      packages: bundle.packages,
+      sourcesHash,
+      ...withRows,
+    };
     const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
@@ -113,7 +122,6 @@ export async function loadScript(
       distribution,
       loadFlags,
       hasHandleSummary: functions.includes("handleSummary"),
-      timeMetrics,
     };
   });
 }

@@ -22,6 +22,7 @@ export interface ScriptParts {
   readonly own: OwnOptions;
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
+  readonly timeMetrics: readonly string[];
   readonly packages?: PackageBundle | undefined;
   /** Set if agents publish the script. They recognise its run by this hash (node/agent/own-script.ts). */
   readonly sourcesHash?: string | undefined;
@@ -66,6 +67,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       certificatesByHost,
       rampsAsK6: hasRamp(scenarios) || undefined,
       hasRenew: (own.mayRenew && functions.includes("renew")) || undefined,
+      timeMetrics: parts.timeMetrics.length > 0 ? parts.timeMetrics : undefined,
       ...optionsOfPackages(parts.packages),
       sourcesHash: parts.sourcesHash,
     },
