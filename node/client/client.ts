@@ -108,6 +108,8 @@ export interface Call {
   /** The time that the agent gets to respond to the request or to a liveness probe. At least `TIMEOUT_MS` is used. */
   readonly responseTimeoutMs?: number;
   readonly maxResponseBytes?: number;
+  /** If set, the result is `{ text }`, with the JSON as the agent has written it. */
+  readonly keepsText?: true;
 }
 
 /** Sends requests to an agent of its own choice, and returns their JSON responses. `FailoverClient` is the usual one. */
@@ -164,8 +166,9 @@ export async function call(agent: string | Endpoint, request: Call): Promise<Rec
   const endpoint = typeof agent === "string" ? endpointAt(agent, null) : agent;
   const base = endpoint.name;
   const { status, body } = await exchange(endpoint, request);
-  const json = parseObject(body.toString("utf8"));
-  if (status >= 200 && status < 300 && json !== null) return json;
+  const text = body.toString("utf8");
+  const json = parseObject(text);
+  if (status >= 200 && status < 300 && json !== null) return request.keepsText ? { text } : json;
   if (status >= 400 && status < 500 && typeof json?.["error"] === "string") {
     throw new RefusedError(base, status, json["error"], json["hint"], diagnosticsOf(json["faults"]));
   }

@@ -122,8 +122,10 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     },
     async setupData() {
       const limits = { timeoutMs: SAMPLES_TIMEOUT_MS, maxResponseBytes: MAX_UNPACKED_BYTES + '{"data":}'.length };
-      const { data = null } = await client.call({ method: "GET", path: `${runPath(run)}/setup`, ...limits });
-      return data === null ? null : JSON.stringify(data);
+      // Escapes in the text mark the secrets, so it must not be parsed and written again.
+      const { text } = await client.call({ method: "GET", path: `${runPath(run)}/setup`, keepsText: true, ...limits });
+      const data = String(text).slice('{"data":'.length, -1);
+      return data === "null" ? null : data;
     },
     isOutOfReach: () => client.isOutOfReach,
     async summary(tablesAtSeconds) {

@@ -1,8 +1,9 @@
 // Lists the values to mask in all output of a run: the agent's secrets, and the credentials that setup returned.
 
 import { unpacked } from "../../common/packed-json.ts";
-import { isCredentialName } from "../../plan/syntax/secrets.ts";
+import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { RunInputs } from "../resources.ts";
+import { formsOf, maskOf } from "./secret-mask.ts";
 
 /** Shorter values from setup are not masked, because they would also match ordinary words and numbers. */
 export const MIN_CONCEALED_CHARS = 8;
@@ -56,16 +57,16 @@ export function conceal(inputs: Inputs, secret: string): void {
 }
 
 /**
- * Writes the secrets that this thread has fetched as `\uXXXX` escapes in a setup's JSON result. Its values stay the
+ * Writes the agent's secrets, and those that this thread has fetched, as `\uXXXX` escapes in a setup's JSON result. Its values stay the
  * same, and the threads and agents that get the text can tell what to mask, whatever its key.
  */
 export function withMarkedSecrets(json: string, inputs: Inputs): string {
-  const fetched = Object.entries(known.get(inputs)?.secrets ?? {}).filter(([name]) => !(name in inputs.secrets));
   // A renewal may return a secret of the result before it.
-  const secrets = [...fetched.map(([, value]) => value), ...markedIn(unpacked(inputs.setupData) ?? "")].filter(Boolean);
-  if (secrets.length === 0) return json;
-  const longestFirst = secrets.toSorted((a, b) => b.length - a.length);
-  const any = new RegExp(`(${longestFirst.map((secret) => RegExp.escape(secret)).join("|")})`);
+  const earlier = markedIn(unpacked(inputs.setupData) ?? "");
+  const forms = formsOf([...Object.values(known.get(inputs)?.secrets ?? inputs.secrets), ...earlier]);
+  const present = forms.filter((form) => json.includes(JSON.stringify(form).slice(1, -1)));
+  if (present.length === 0) return json;
+  const any = new RegExp(`(${present.map((form) => RegExp.escape(form)).join("|")})`);
   const escaped = (text: string): string =>
     text.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
   return json.replace(STRING, (text) => {
@@ -74,11 +75,25 @@ export function withMarkedSecrets(json: string, inputs: Inputs): string {
   });
 }
 
-/** JSON.stringify escapes only control characters and lone surrogates in this way. */
+/** Returns the secret in a run of escapes, or null. JSON.stringify escapes only control characters and lone surrogates. */
+function secretIn(run: string | undefined): string | null {
+  const text = JSON.parse(`"${run ?? ""}"`) as string;
+  return /[^\p{Cc}\p{Cs}]/u.test(text) ? text : null;
+}
+
 function markedIn(json: string): string[] {
-  if (!json.includes("\\u")) return [];
-  const runs = Array.from(json.matchAll(ESCAPES), ([, run]) => (run ? (JSON.parse(`"${run}"`) as string) : ""));
-  return runs.filter((run) => /[^\p{Cc}\p{Cs}]/u.test(run));
+  return json.includes("\\u") ? Array.from(json.matchAll(ESCAPES)).flatMap(([, run]) => secretIn(run) ?? []) : [];
+}
+
+/** Masks the marked secrets in a setup's JSON result. */
+export function withoutSecrets(json: string): string {
+  return json.includes("\\u") ? json.replace(ESCAPES, (all, run) => (secretIn(run) === null ? all : MASK)) : json;
+}
+
+/** Parses a setup's JSON result, with its secrets and its other credentials masked. */
+export function withoutCredentials(json: string): unknown {
+  const mask = maskOf(credentialsIn(json));
+  return JSON.parse(withoutSecrets(json), (_, value: unknown) => (typeof value === "string" ? mask(value) : value));
 }
 
 /** Returns a setup result's marked secrets, and its values whose keys suggest credentials, such as `token` or `tokens`. */

@@ -11,7 +11,7 @@ const MIN_INSIDE_BYTES = 6;
 export type Mask = (text: string) => string;
 
 export function maskOf(secrets: readonly string[]): Mask {
-  const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
+  const spellings = formsOf(secrets);
   if (spellings.length === 0) return (text) => text;
   // Setup may return hundreds of tokens. Index their encodings by prefix, to skip quickly the ones that a text lacks.
   const byStart = Map.groupBy(spellings, (spelling) => spelling.slice(0, MIN_PREFIX_CHARS));
@@ -23,6 +23,11 @@ export function maskOf(secrets: readonly string[]): Mask {
       byStart.get(text.slice(at, at + MIN_PREFIX_CHARS))?.forEach((spelling) => found.add(spelling));
     return maskEchoes(text, [...found]);
   };
+}
+
+/** Returns every form in which the secrets are masked, the longest first. */
+export function formsOf(secrets: readonly string[]): string[] {
+  return spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
 }
 
 /** Returns each value in every encoding that a request may use or a target may echo, the longest first. */

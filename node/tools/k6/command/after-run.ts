@@ -8,6 +8,7 @@ import { fileReason } from "../../../common/file-errors.ts";
 import { type Io, wantsColour } from "../../../common/io.ts";
 import { withoutColours } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
+import { withoutCredentials, withoutSecrets } from "../../../engine/recording/concealed.ts";
 import type { LogLine } from "../../../engine/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
@@ -46,7 +47,8 @@ export async function afterScriptRun(
   if (exportFile === null && loaded.hasHandleSummary !== true) return false;
   const data = summaryData(summary, {
     options: loaded.plan.script!.options,
-    setupData,
+    // A token that setup has got stays, as in k6, because handleSummary may send requests with it.
+    setupData: setupData && withoutSecrets(setupData),
     timeMetrics: timeMetricsOf(loaded.plan),
     declared: customMetricsOf(loaded.plan),
     isStdOutTTY: io.stdout.isTTY === true,
@@ -62,7 +64,10 @@ export async function afterScriptRun(
       printLogLine({ level: "error", text: `handleSummary: ${(error as Error).message}` }, io);
     }
   }
-  if (exportFile !== null) write(exportFile, reshaped ? JSON.stringify(reshaped, null, 4) : summaryExport(data), io);
+  if (exportFile !== null) {
+    const shown = setupData === null ? data : { ...data, setup_data: withoutCredentials(setupData) };
+    write(exportFile, reshaped ? JSON.stringify(reshaped, null, 4) : summaryExport(shown), io);
+  }
   return Object.keys(outputs).length > 0;
 }
 
