@@ -1,17 +1,14 @@
 // Removes credentials from a run before it is stored, because a file outlives the run and is copied to other agents.
 
-import { unpacked } from "../../common/packed-json.ts";
 import { setupFileOf } from "../../common/setup-file.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { credentialsForHistory, FOR_HISTORY } from "../../engine/recording/concealed.ts";
 import { maskOf } from "../../engine/recording/secret-mask.ts";
 import { maskCredentials } from "../../engine/session/masking.ts";
 import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/secrets.ts";
 
-/** Shorter credentials are masked in the plan but not in the summary, where they would match ordinary words. */
-const MIN_SEARCHED_CHARS = 6;
-/** To keep masking fast, these limit the number of credentials to search for and the length of each string in a plan. */
-const MAX_SEARCHED_VALUES = 100;
+/** To keep masking fast, each string of a plan is cut to this length. */
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
 const ALL_SECRET = new Set(["env", "cookies"]);
@@ -30,12 +27,9 @@ export function masked({ spec, control }: RunRecord): {
 } {
   const found = new Set<string>();
   const plan = maskPlan(JSON.parse(spec.document), "", false, found);
-  for (const data of [control.renewal?.value?.data ?? "null", control.setup?.result?.data ?? "null"]) {
-    const file = setupFileOf(data);
-    if (file === null) maskPlan(JSON.parse(unpacked(data)), "", false, found);
-    else for (const value of file.credentials) found.add(value);
-  }
-  const values = [...found].filter(({ length }) => length >= MIN_SEARCHED_CHARS).slice(0, MAX_SEARCHED_VALUES);
+  for (const data of [control.renewal?.value?.data ?? "null", control.setup?.result?.data ?? "null"])
+    for (const value of setupFileOf(data)?.credentials ?? credentialsForHistory(data)) found.add(value);
+  const values = [...found].filter(({ length }) => length >= FOR_HISTORY.minChars).slice(0, FOR_HISTORY.maxCount);
   return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as typeof summary };
 }
 

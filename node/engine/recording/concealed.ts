@@ -9,6 +9,11 @@ import { formsOf, maskOf } from "./secret-mask.ts";
 export const MIN_CONCEALED_CHARS = 8;
 /** At most this many values from setup are masked, because each one costs memory in every load thread. */
 const MAX_VALUES = 1000;
+/**
+ * Limits on the credentials that a stored summary masks. Shorter ones would match ordinary words, and more or longer ones
+ * would not fit into the run's record.
+ */
+export const FOR_HISTORY = { maxCount: 100, minChars: 6, maxChars: 1500 };
 /** Matches a setup result that is a single string, which is usually a token. A longer string would not fit in a header. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
@@ -101,18 +106,24 @@ export function credentialsIn(setupData: string, minChars = MIN_CONCEALED_CHARS)
   const json = unpacked(setupData);
   const found = new Set(markedIn(json));
   const add = (value: unknown): void => {
-    if (typeof value === "string" && value.length >= minChars && !value.includes("://"))
-      found.add(value.replace(/^(?:Bearer|Basic) +/i, ""));
+    const text = isScalar(value) ? String(value) : "";
+    if (text.length >= minChars && !text.includes("://")) found.add(text.replace(/^(?:Bearer|Basic) +/i, ""));
   };
   const data: unknown = JSON.parse(json, (name, value: unknown) => {
-    if (
-      typeof value === "string"
-        ? isCredentialName(name)
-        : Array.isArray(value) && isCredentialName(name.replace(/s$/, ""))
-    )
+    if (isScalar(value) ? isCredentialName(name) : Array.isArray(value) && isCredentialName(name.replace(/s$/, "")))
       [value].flat().forEach(add);
     return value;
   });
   if (typeof data === "string" && BARE_TOKEN.test(data)) add(data);
   return [...found].slice(0, MAX_VALUES);
+}
+
+const isScalar = (value: unknown): boolean => typeof value === "string" || typeof value === "number";
+
+/** Returns those credentials of a setup's result that a stored summary masks. */
+export function credentialsForHistory(setupData: string): string[] {
+  const { minChars, maxCount, maxChars } = FOR_HISTORY;
+  return credentialsIn(setupData, minChars)
+    .slice(0, maxCount)
+    .map((value) => value.slice(0, maxChars));
 }

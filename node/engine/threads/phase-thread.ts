@@ -6,7 +6,7 @@ import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { afterCancellations } from "../javascript/cancellations.ts";
-import { concealedOf, credentialsIn } from "../recording/concealed.ts";
+import { concealedOf, credentialsForHistory } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { withSetupText } from "../resources.ts";
@@ -15,9 +15,6 @@ import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
 import { runtimeOf } from "./tools.ts";
-
-/** Limits on the credentials that the run history masks. They keep the list small enough for the run's record. */
-const CREDENTIALS = { maxCount: 100, minChars: 6, maxChars: 1500 };
 
 const { phase, run, plan, inputs, guard, memory } = workerData as PhaseSettings;
 const port = parentPort!;
@@ -55,7 +52,6 @@ void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, e
 });
 
 function credentialsOf(data: string | null): Pick<PhaseEnd, "credentials"> {
-  if (data === null) return {};
-  const first = credentialsIn(data, CREDENTIALS.minChars).slice(0, CREDENTIALS.maxCount);
-  return first.length === 0 ? {} : { credentials: first.map((value) => value.slice(0, CREDENTIALS.maxChars)) };
+  const credentials = credentialsForHistory(data ?? "null");
+  return credentials.length === 0 ? {} : { credentials };
 }

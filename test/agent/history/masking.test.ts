@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { masked } from "../../../node/agent/history/masking.ts";
+import { concealedOf, withMarkedSecrets } from "../../../node/engine/recording/concealed.ts";
+import { maskOf } from "../../../node/engine/recording/secret-mask.ts";
 import { checkedSummary } from "../../../node/summary/read.ts";
 import { storedRun } from "./runs.ts";
 
@@ -42,4 +44,18 @@ test("credentials of __ENV and of setup are masked in the summary, which stays v
   assert.deepEqual(Object.keys(result.steps), ["/in/***", "/in/*** (2)"]);
   assert.equal(result.failures[0].reason, "bad ***");
   assert.deepEqual(checkedSummary(result, "it").metrics, summary.metrics);
+});
+
+test("a stored run masks the same values of a setup as its log does", () => {
+  const data = withMarkedSecrets(
+    JSON.stringify({ tokens: ["of-a-list"], pin: 12345678, note: "open-sesame", auth: "http://shop/login" }),
+    { secrets: { db: "open-sesame" }, setupData: null },
+  );
+  const reason = "of-a-list 12345678 open-sesame http://shop/login";
+  const { mask } = masked({ spec: { document: "{}" }, control: { setup: { result: { data } } } });
+  const ofLog = maskOf(Object.values(concealedOf({ secrets: {}, setupData: data })));
+  assert.deepEqual(
+    [mask({ abort: { reason } }).abort.reason, ofLog(reason)],
+    Array(2).fill("*** *** *** http://shop/login"),
+  );
 });
