@@ -2,12 +2,14 @@
 // which is not the user's, or would get past the lease.
 
 import { Console } from "node:console";
+import type * as Fs from "node:fs";
 import { isBuiltin } from "node:module";
 import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { callbackify } from "node:util";
 import type { LogLine } from "../resources.ts";
+import { loadEnvFileOf } from "./env-file.ts";
 import { FILE_WRITES, isFileWrite } from "./file-writes.ts";
 import { REFUSED_MODULES } from "./package-bundle.ts";
 import { PROMISED_TIMERS, TIMERS } from "./timers.ts";
@@ -43,7 +45,9 @@ export class NodeModules {
         },
       });
     const [stdout, stderr] = [streamOf("info"), streamOf("error")];
-    const ownProcess = processOf({ env, cwd: () => cwd, stdout, stderr, getBuiltinModule: this.require }, caller);
+    const loadEnvFile = loadEnvFileOf(env, (path) => (this.require("fs") as typeof Fs).readFileSync(path as string));
+    const getBuiltinModule = this.require;
+    const ownProcess = processOf({ env, cwd: () => cwd, stdout, stderr, getBuiltinModule, loadEnvFile }, caller);
     const ownConsole = Object.assign(new Console({ stdout, stderr }), {
       Console,
       warn: new Console(streamOf("warn")).log,

@@ -23,6 +23,15 @@ const USE =
 /** Matches the check for an undefined global that the compiler inserts before each use of `__ENV`. */
 const GUARD = /\("__ENV" in [^()]*\("__ENV"\)\)\./g;
 
+/** Matches `{ env } = process` and `{ env } from "node:process"`. */
+const ENV_OF_PROCESS = /\{[^{}]{0,200}\benv\b[^{}]{0,200}\}\s*(?:=|from)[^;\n]{0,100}\bprocess\b/;
+
+/** Rewrites Node's ways to reach the variables as `__ENV`, for `usesOf`. */
+export function inTermsOfK6(code: string): string {
+  const text = code.replace(/\bprocess(?:\??\.env\b|\[["'`]env["'`]\])/g, "__ENV");
+  return ENV_OF_PROCESS.test(code) ? `${text};__ENV;` : text;
+}
+
 export function usesOf(compiled: string): VisibleUses {
   const code = compiled.replace(GUARD, "");
   const names = new Set<string>();
@@ -67,28 +76,6 @@ function patternsIn(code: string): RegExp[] {
 export function systemVariables(env: Readonly<Record<string, string | undefined>>): Variables {
   const entries = Object.entries(env).filter(([name, value]) => value !== undefined && !name.startsWith("LOADSWARM_"));
   return Object.fromEntries(entries) as Variables;
-}
-
-/**
- * Returns a `__ENV` object that initially holds the variables in `listed`. If the script reads another variable that
- * `system` has, it gets the value, and the variable's name is added to `read`.
- */
-export function watchedEnv(listed: Variables, system: Variables, read: Set<string>): Variables {
-  const reveal = (target: Record<string, string>, name: string | symbol): Record<string, string> => {
-    if (typeof name === "string" && !Object.hasOwn(target, name) && Object.hasOwn(system, name) && !read.has(name)) {
-      read.add(name);
-      target[name] = system[name]!;
-    }
-    return target;
-  };
-  return new Proxy<Record<string, string>>(
-    { ...listed },
-    {
-      get: (target, name) => Reflect.get(reveal(target, name), name),
-      has: (target, name) => Reflect.has(reveal(target, name), name),
-      getOwnPropertyDescriptor: (target, name) => Reflect.getOwnPropertyDescriptor(reveal(target, name), name),
-    },
-  );
 }
 
 export function picked(variables: Variables, names: Iterable<string>): Variables {

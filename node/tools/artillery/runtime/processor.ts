@@ -6,6 +6,7 @@ import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import { withoutColours } from "../../../common/printable.ts";
+import { loadEnvFileOf } from "../../../engine/javascript/env-file.ts";
 import { fetchFor } from "../../../engine/javascript/fetch.ts";
 import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { type Owner as PackageOwner, owners } from "../../../engine/javascript/owners.ts";
@@ -183,7 +184,9 @@ export class Processor {
 
   /** Runs the code in strict mode, so `this` is never the real global object. A Proxy holds undeclared variables. */
   #evaluate(): Promise<void> {
-    const globals = this.#globals();
+    const paths = pathModules(this.#compiled.cwd);
+    const fs = fsModule(this.#surroundings.files, paths);
+    const globals = this.#globals(fs);
     // Replace the real `fetch` too, as packages do, so that requests are recorded even if a library reaches the real one.
     if (process.permission !== undefined && this.packages === null) globalThis.fetch = globals["fetch"];
     const scope = new Proxy(globals, { has: () => true });
@@ -193,8 +196,6 @@ export class Processor {
     compileFunction(body, [], options);
     const enclosed = `with (scope) return function (${HOST}, ${STANDARD_NAMES.join(", ")}) { ${body} };`;
     const run = compileFunction(enclosed, ["scope"], options)(scope) as (...values: unknown[]) => Promise<void>;
-    const paths = pathModules(this.#compiled.cwd);
-    const fs = fsModule(this.#surroundings.files, paths);
     const substitutes: Loose = { ...paths, fs, "fs/promises": fs["promises"], process: globals["process"] };
     const host = {
       module: (name: string): unknown => {
@@ -215,7 +216,7 @@ export class Processor {
     return run(host, ...STANDARD_NAMES.map((name) => globals[name]));
   }
 
-  #globals(): Loose {
+  #globals(fs: Loose): Loose {
     const { env, log, testRunId = "", onLacking = () => {} } = this.#surroundings;
     const printer =
       (level: LogLine["level"]) =>
@@ -244,7 +245,14 @@ export class Processor {
         runtimeOptions: {},
         stash: null,
       },
-      process: { ...PROCESS, env, cwd: () => this.#compiled.cwd, stdout: { write: info }, stderr: { write: error } },
+      process: {
+        ...PROCESS,
+        env,
+        loadEnvFile: loadEnvFileOf(env, fs["readFileSync"]),
+        cwd: () => this.#compiled.cwd,
+        stdout: { write: info },
+        stderr: { write: error },
+      },
       fetch: async (input: unknown, init?: RequestInit) => {
         const owner = currentUser();
         if (owner === undefined) throw new Error("fetch works only in the functions of a processor; use `before`");

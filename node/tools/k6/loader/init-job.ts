@@ -6,7 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { LogLine } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../engine/threads/log.ts";
-import { type Variables, watchedEnv } from "../../../loader/options/environment.ts";
+import type { Variables } from "../../../loader/options/environment.ts";
+import { WatchedEnv } from "../../../loader/options/watched-env.ts";
 import type { Bundle } from "../runtime/contract.ts";
 import { type Inspection, inspectScript } from "../runtime/inspect.ts";
 
@@ -15,6 +16,7 @@ export interface InitInput {
   /** The variables that are always sent with the plan, whether or not the init code reads them. */
   readonly listed: Variables;
   readonly system: Variables;
+  readonly isComputed: boolean;
   /** If true, the init code must give the same result on every agent that publishes the script. */
   readonly mustRepeat: boolean;
 }
@@ -32,14 +34,16 @@ export interface InitOutput extends Inspection {
 const CLOCK_SHIFT_MS = 34_650_061_001;
 
 export async function job(input: InitInput, host: JobHost<LogLine>): Promise<InitOutput> {
-  const { bundle, listed, system, mustRepeat } = input;
+  const { bundle, listed, system, isComputed, mustRepeat } = input;
   const restart = mustRepeat ? makeRepeatable() : null;
-  const read = new Set<string>();
+  const watch = { listed, system, code: bundle.code, isComputed, isShared: mustRepeat };
+  const first = new WatchedEnv(watch);
   using log = limitedLog({}, host.emit);
-  const inspection = await inspectScript(bundle, watchedEnv(listed, system, read), host.open, log, !mustRepeat);
+  const inspection = await inspectScript(bundle, first.env, (path) => first.opened(host.open(path)), log, !mustRepeat);
   const repeat = async (firstDraw: number): Promise<Inspection> => {
     await restart!(firstDraw);
-    return inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open);
+    const next = new WatchedEnv(watch);
+    return inspectScript(bundle, next.env, (path) => next.opened(host.open(path)));
   };
   const again = mustRepeat ? await repeat(0) : inspection;
   // Run the init code again with other random numbers, to find SharedArrays that depend on them. It may throw.
@@ -53,7 +57,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
     .map(([name]) => name);
   // Rows may differ among the agents that publish a script, and in its plan they would give each a run of its own.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
-  return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
+  return { ...inspection, arrays, read: [...first.read], unsteady, unsteadyArrays };
 }
 
 /**

@@ -7,6 +7,7 @@ import { matching } from "../../../loader/files/project-files.ts";
 import { givenVariables } from "../../../loader/options/checks.ts";
 import {
   includedVariables,
+  inTermsOfK6,
   picked,
   systemVariables,
   usesOf,
@@ -161,14 +162,14 @@ export async function initScript(
     failure: (text) => initFailed(file, text),
     async run(job, compiled, onEvent) {
       const { code, usesProcess } = compiled.bundle;
-      const uses = usesOf(usesProcess ? code.replaceAll(".process.env", ".__ENV") : code);
+      const uses = usesOf(usesProcess ? inTermsOfK6(code) : code);
       const matched = all.filter(
         (name) => (uses.isComputed && mayTakeAll) || uses.patterns.some((one) => one.test(name)),
       );
       const listed = { ...picked(system, [...uses.names, ...matched, ...Object.keys(archive?.env ?? {})]), ...given };
       const init = await job
         .run(
-          { bundle: compiled.bundle, listed, system, mustRepeat },
+          { bundle: compiled.bundle, listed, system, isComputed: uses.isComputed, mustRepeat },
           { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) },
         )
         .catch((error: Error) => Promise.reject(opened.refusal ?? initFailed(file, error.message)));

@@ -4,14 +4,19 @@ import { orElse } from "../../../../common/or-else.ts";
 import type { LogLine } from "../../../../engine/resources.ts";
 import type { JobHost } from "../../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../../engine/threads/log.ts";
-import { type Variables, watchedEnv } from "../../../../loader/options/environment.ts";
+import { inTermsOfK6, usesOf, type Variables } from "../../../../loader/options/environment.ts";
+import { WatchedEnv } from "../../../../loader/options/watched-env.ts";
 import type { CompiledProcessor, Loose } from "../../runtime/bundle.ts";
 import { fakeFunctions } from "../../runtime/plugins.ts";
 import { Processor } from "../../runtime/processor.ts";
 
 export interface InitInput {
   readonly processor: CompiledProcessor;
+  /** The text of the user's own modules. */
+  readonly code: string;
   readonly system: Variables;
+  /** True if agents load the test. */
+  readonly isShared?: boolean;
   readonly usesFakeData: boolean;
   /** True if the module is the test itself, and not its processor. */
   readonly isTest?: boolean;
@@ -31,22 +36,23 @@ export interface InitOutput {
 export const LISTING = "\0";
 
 export async function job(
-  { processor: compiled, system, usesFakeData, isTest }: InitInput,
+  { processor: compiled, code, system, isShared = false, usesFakeData, isTest }: InitInput,
   host: JobHost<LogLine>,
 ): Promise<InitOutput> {
-  const read = new Set<string>();
+  const { isComputed } = usesOf(inTermsOfK6(code));
+  const watched = new WatchedEnv({ listed: {}, system, code, isComputed, isShared });
   using log = limitedLog({}, host.emit);
   const files = {
     read(path: string): Uint8Array | null {
-      return orElse(() => host.open(path), null);
+      return orElse(() => watched.opened(host.open(path)), null);
     },
     list: (folder: string): string[] => JSON.parse(Buffer.from(host.open(folder + LISTING)).toString()),
   };
-  const processor = new Processor(compiled, { env: watchedEnv({}, system, read), files, log });
+  const processor = new Processor(compiled, { env: watched.env, files, log });
   await processor.ready.catch((error: unknown) => Promise.reject(new Error(processor.describe(error))));
   const functions = Object.keys(processor.exports).filter((name) => typeof processor.exports[name] === "function");
   const test = isTest ? { test: testOf(processor.exports) } : {};
-  return { functions, fakes: usesFakeData ? Object.keys(fakeFunctions({})) : [], read: [...read], ...test };
+  return { functions, fakes: usesFakeData ? Object.keys(fakeFunctions({})) : [], read: [...watched.read], ...test };
 }
 
 function testOf({ config, before, scenarios, after }: Loose): string {

@@ -22,7 +22,7 @@ export async function initialise(
   job: Job<InitInput, InitOutput, LogLine>,
   entry: string | null,
   compiled: Compiled,
-  input: Omit<InitInput, "processor">,
+  input: Omit<InitInput, "processor" | "code">,
   files: RunFiles,
   log: (line: LogLine) => void,
 ): Promise<InitOutput> {
@@ -32,8 +32,9 @@ export async function initialise(
     if (bytes === null) throw new Error("there is no such file");
     return bytes;
   };
+  const code = [...compiled.sources.values()].join("\n");
   const init = await job
-    .run({ ...input, processor: processorOf(compiled) }, { timeoutMs: INIT_TIMEOUT_MS, onEvent: log, open })
+    .run({ ...input, code, processor: processorOf(compiled) }, { timeoutMs: INIT_TIMEOUT_MS, onEvent: log, open })
     .catch((error: Error) => {
       const [message, ...stack] = error.message.split("\n").map((line) => line.trim());
       const name = entry === null ? "the test" : basename(entry);

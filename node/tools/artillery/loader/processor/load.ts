@@ -12,6 +12,7 @@ import { matching } from "../../../../loader/files/project-files.ts";
 import { checkTls } from "../../../../loader/files/referenced-files.ts";
 import {
   includedVariables,
+  inTermsOfK6,
   OF_ONE_MACHINE,
   picked,
   systemVariables,
@@ -84,7 +85,8 @@ export async function loadWithProcessor(
   const tls = tlsWithFiles(config, script.file, files, configAt);
   throwRefusals(script, at.notes);
   const usesFakeData = "fake-data" in mapOf(config["plugins"]);
-  const { compiled, init } = await inspect(entry, folder, { system, usesFakeData }, files, context);
+  const input = { system, usesFakeData, isShared: context.origin === "agent" };
+  const { compiled, init } = await inspect(entry, folder, input, files, context);
   survey.checkFunctions(init.functions, entry && basename(entry));
   const code = [...compiled.sources.values()].join("\n");
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
@@ -230,7 +232,7 @@ function tlsWithFiles(config: Values, file: string, files: RunFiles, at: Place):
 async function inspect(
   entry: string | null,
   folder: string,
-  input: Omit<InitInput, "processor">,
+  input: Omit<InitInput, "processor" | "code">,
   files: RunFiles,
   { origin, log }: Context,
 ): Promise<{ compiled: Compiled; init: InitOutput }> {
@@ -289,7 +291,7 @@ function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: stri
 
 /** Returns the environment variables that `text` refers to by name. Only those are sent to the agents. */
 function variablesIn(text: string): ReadonlySet<string> {
-  return usesOf(text.replace(/\bprocess\.env\b|\$env\b|\$processEnvironment\b/g, "__ENV")).names;
+  return usesOf(inTermsOfK6(text).replace(/\$env\b|\$processEnvironment\b/g, "__ENV")).names;
 }
 
 function thresholdsFor(

@@ -72,7 +72,7 @@ def describe(
         "imports": imported(named),
         "hasGate": has_gate(files["files"]),
         "master": use_of_master(files["files"], named),
-        "variables": project.variables.collect(trees_of(files["files"])),
+        "variables": project.variables.collect(trees_of(files["files"]), files["files"]),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }
 

@@ -13,9 +13,11 @@ from .owners import name_of
 
 #: Stack frames in these packages are skipped when looking for the code that read a variable.
 _BETWEEN = {"os", "collections", "_collections_abc", "string", "decouple", "dotenv", "environs"}
-_ACCESS = ("environ", "getenv")
+_ACCESS = ("environ", "getenv", "expandvars")
 #: Matches strings that look like variable names. Allowing under three characters would match unrelated ones.
 _LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
+#: A file up to this size may hold settings, so its words count. A larger one has data, which would match by chance.
+_MAX_SETTINGS_BYTES = 64 * 1024
 
 
 def _package_of(frame: Any) -> str:
@@ -92,7 +94,7 @@ class Reads:
         self._inherited = set(os.environ)
         watch(lambda name, is_own: (self._own if is_own else self._foreign).add(name), only_missing=False)
 
-    def collect(self, trees: Iterable[ast.AST]) -> dict[str, list[str]]:
+    def collect(self, trees: Iterable[ast.AST], files: list[str]) -> dict[str, list[str]]:
         nodes: list[Any] = [node for tree in trees for node in ast.walk(tree)]
         texts = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
         keys = [key for node in nodes if (key := _key_of(node)) is not None]
@@ -105,9 +107,26 @@ class Reads:
         uses = sum(isinstance(node, (ast.Attribute, ast.Name)) and name_of(node) in _ACCESS for node in nodes)
         fields = [name for node in nodes for name in _settings_of(node)]
         # If a helper such as setting("BASE_URL") may read variables, guess that upper-case strings are their names.
-        guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if fields or uses > len(written) else set()
+        is_computed = bool(fields) or uses > len(written)
+        guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if is_computed else set()
+        # A copy of the variables is read by names in any form, such as attributes, keywords or parts of a format.
+        if is_computed:
+            names |= self._inherited & _words_in(files)
+        # pydantic-settings puts its `env_prefix` before each field, and ignores the case.
+        names |= self._inherited & {text.upper() + field for text in texts if text.endswith("_") for field in fields}
         prefixes = sorted(text for text in guessed if text.endswith("_"))
         return {"names": sorted({*names, *guessed, *fields} - set(prefixes)), "prefixes": prefixes}
+
+
+def _words_in(files: list[str]) -> set[str]:
+    """Returns the words of the test's code and of its files of settings."""
+    words: set[str] = set()
+    for path in files:
+        if path.endswith(".py") or os.path.getsize(path) <= _MAX_SETTINGS_BYTES:
+            with open(path, encoding="utf-8", errors="replace") as file:
+                words.update(re.findall(r"\w+", file.read()))
+    # A shell sets `_` to the path of the command, and code has that word for other reasons.
+    return words - {"_"}
 
 
 def _key_of(node: Any) -> Any:
