@@ -23,7 +23,7 @@ interface Command {
 }
 
 /** The library holds a whole reply, even if nothing reads it. A higher limit would let a target use more memory. */
-const MAX_REPLY_BYTES = 64 * 2 ** 20;
+export const MAX_REPLY_BYTES = 64 * 2 ** 20;
 
 const TOO_LARGE = errorDetail("too_large", `the reply is larger than ${MAX_REPLY_BYTES / 2 ** 20} MiB`);
 const NOT_REDIS = errorDetail("protocol", "the reply is not in the Redis protocol");

@@ -22,10 +22,7 @@ export class Redis extends BrokerProcess {
       'save ""',
       `requirepass ${LOGIN.password}`,
       `user ${LOGIN.username} on >${LOGIN.password} ~* &* +@all`,
-      `tls-port ${tlsPort}`,
-      `tls-cert-file ${redis.certificate}`,
-      `tls-key-file ${redis.key}`,
-      "tls-auth-clients no",
+      ...redis.#tlsOn(tlsPort),
       ...more,
     ];
     await redis.start("redis-server", [redis.write("redis.conf", settings.join("\n"))], /Ready to accept/);
@@ -33,14 +30,16 @@ export class Redis extends BrokerProcess {
   }
 
   /** Starts a sentinel that watches `master` under the name "shop", and decides alone. */
-  static async startSentinel(master: Redis): Promise<Redis> {
+  static async startSentinel(master: Pick<Redis, "port">, host = "127.0.0.1"): Promise<Redis> {
     const sentinel = new Redis();
-    sentinel.port = await freePort();
+    const tlsPort = await freePort();
+    Object.assign(sentinel, { port: await freePort(), tlsUrl: `rediss://localhost:${tlsPort}` });
     const settings = [
       "bind 127.0.0.1",
       `port ${sentinel.port}`,
       `requirepass ${LOGIN.password}`,
-      `sentinel monitor shop 127.0.0.1 ${master.port} 1`,
+      ...sentinel.#tlsOn(tlsPort),
+      `sentinel monitor shop ${host} ${master.port} 1`,
       `sentinel auth-pass shop ${LOGIN.password}`,
       "sentinel down-after-milliseconds shop 2000",
     ];
@@ -50,6 +49,10 @@ export class Redis extends BrokerProcess {
       /\+monitor/,
     );
     return sentinel;
+  }
+
+  #tlsOn(port: number): string[] {
+    return [`tls-port ${port}`, `tls-cert-file ${this.certificate}`, `tls-key-file ${this.key}`, "tls-auth-clients no"];
   }
 
   /** Runs a command with Redis's own client and returns the reply. */

@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { scriptFile } from "../../../engine/sandbox/support.ts";
-import { loadswarm } from "../../../support/cli.ts";
+import { loadswarm, loadswarmWith } from "../../../support/cli.ts";
 import { freePort } from "../../../support/free-port.ts";
 import { seedsOf } from "../../../support/nightly.ts";
 import { redisMissing } from "../../../support/redis.ts";
@@ -81,6 +81,36 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
       // The reply to HELLO has the number of the connection, which may have grown by a digit or two.
       assert.ok(Math.abs(bytes[1] - bytesOfK6[1]) <= 10, `${bytes[1]} and ${bytesOfK6[1]}`);
     });
+
+  it("checks the name that it was given, if a cluster or a sentinel announces an address", async (t) => {
+    // The certificate is not valid for this address.
+    const ip = "127.0.0.2";
+    const cluster = ["cluster-enabled yes", "tls-cluster yes", `cluster-port ${await freePort()}`];
+    const node = await Redis.start(`bind 127.0.0.1 ${ip}`, `cluster-announce-ip ${ip}`, ...cluster);
+    const portOf = ({ tlsUrl }) => Number(new URL(tlsUrl).port);
+    const sentinel = await Redis.startSentinel({ port: portOf(node) }, ip);
+    t.after(() => Promise.all([node.stop(), sentinel.stop()]));
+    node.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
+    await until("the cluster is up", () => node.call("CLUSTER", "INFO").includes("cluster_state:ok"));
+    const url = urlOf({ url: node.tlsUrl });
+    const socket = { host: "localhost", port: portOf(sentinel), tls: {} };
+    const clients = {
+      cluster: { cluster: { nodes: [url, url] } },
+      sentinel: { masterName: "shop", socket, password: LOGIN.password, sentinelPassword: LOGIN.password },
+      address: { cluster: { nodes: [url.replace("localhost", ip), url] } },
+    };
+    const file = scriptFile(`import redis from "k6/experimental/redis";
+      const all = Object.entries(${JSON.stringify(clients)}).map(([key, options]) => [key, new redis.Client(options)]);
+      export default async () => { for (const [key, client] of all) await client.incr(key).catch(console.log); };`);
+    const env = { PATH: process.env.PATH, SSL_CERT_FILE: node.certificate };
+    const flags = ["run", "--no-usage-report", "--quiet", file];
+    const counts = () => Object.keys(clients).map((key) => node.call("GETDEL", key));
+    await promisify(execFile)("k6", [...flags, "--address="], { env });
+    // k6 has a name to check only in a URL, so it cannot verify a sentinel.
+    assert.deepEqual(counts(), ["1", "", ""]);
+    const { stderr } = await loadswarmWith(env, "k6", ...flags);
+    assert.deepEqual(counts(), ["1", "1", ""], stderr);
+  });
 
   it("fails as in k6, and goes on with a new connection", async () => {
     const socket = { host: "127.0.0.1", port: store.port };

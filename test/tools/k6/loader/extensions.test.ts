@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { MAX_REPLY_BYTES } from "../../../../node/protocols/redis/transport.ts";
 import { decimalOf } from "../../../../node/tools/k6/loader/extensions/decimal.ts";
 import { durationMsOf } from "../../../../node/tools/k6/loader/extensions/duration.ts";
 import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/loader/extensions/redis/arguments.ts";
@@ -114,6 +115,19 @@ it("Redis's replies are the same however their bytes are divided", () => {
   });
   for (const text of ["HTTP/1.1 400 Bad Request", "$x\r\n", "*1.5\r\n"])
     assert.throws(() => new ReplyReader().read(Buffer.from(text)), /not in the Redis protocol/);
+});
+
+it("a reply of Redis may be as large as in a plan, however many came before it", () => {
+  const mebibyte = Buffer.from(`$${2 ** 20}\r\n${"x".repeat(2 ** 20)}\r\n`);
+  const readAll = (start, chunk, reader = new ReplyReader()) =>
+    [Buffer.from(start), ...Array(65).fill(chunk)].flatMap((each) => reader.read(each).map(() => 1)).length;
+  assert.equal(readAll("+OK\r\n", mebibyte), 66);
+  for (const [start, chunk] of [
+    [`$${MAX_REPLY_BYTES}\r\n`, Buffer.alloc(1)],
+    ["*100\r\n", mebibyte],
+    ["+", Buffer.alloc(2 ** 20, "x")],
+  ])
+    assert.throws(() => readAll(start, chunk), /the reply is larger than 64 MiB/);
 });
 
 it("any bytes from Redis are sent back unchanged, and the UTF-8 among them is read as text", () => {

@@ -4,7 +4,7 @@
 import type { Buffer } from "node:buffer";
 import { connect, isIP, type Socket } from "node:net";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { connect as connectTls } from "node:tls";
+import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from "node:tls";
 import { authorityOf, endsOf, inGo, ofNetwork, timeoutError } from "../go-error.ts";
 import type { Address, Settings } from "./options.ts";
 import { type Command, encode, type Reply, ReplyError, ReplyReader } from "./resp.ts";
@@ -37,9 +37,8 @@ export class Connection {
   constructor({ host, port }: Address, settings: Settings) {
     const { tls, dialTimeoutMs } = settings;
     this.#readTimeoutMs = settings.readTimeoutMs;
-    // RFC 6066 allows no IP address as the name of the server.
-    const name = isIP(host) === 0 && { servername: host };
-    this.#socket = tls === null ? connect({ host, port }) : connectTls({ host, port, ...name, ...tls });
+    this.#socket =
+      tls === null ? connect({ host, port }) : connectTls({ host, port, ...named(settings.tlsNameOf(host)), ...tls });
     this.#socket
       .setNoDelay()
       .once(tls === null ? "connect" : "secureConnect", () => this.#settle())
@@ -137,6 +136,12 @@ export class Connection {
     if (this.#error === null) exchange?.resolve(exchange.replies);
     else exchange?.reject(this.#error);
   }
+}
+
+/** RFC 6066 allows no IP address as the name of the server, so an address is only checked. */
+function named(name: string): ConnectionOptions {
+  if (isIP(name) === 0) return { servername: name };
+  return { checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate) };
 }
 
 /** Throws the reply if it is an error. */

@@ -1,5 +1,6 @@
 // Reads the options of k6/x/redis, which name one server, a cluster or sentinels.
 
+import { isIP } from "node:net";
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
 import { durationMsOf, MAX_TIMER_MS } from "../duration.ts";
@@ -49,6 +50,8 @@ export interface Settings {
   /** Lets a replica in a cluster answer. */
   readonly isReadOnly: boolean;
   readonly tls: ConnectionOptions | null;
+  /** Returns the name that the certificate of the server at this host must have. */
+  tlsNameOf(host: string): string;
   readonly dialTimeoutMs: number;
   readonly readTimeoutMs: number;
   readonly poolSize: number;
@@ -109,7 +112,7 @@ function ofUrl(url: string): Given {
     tls: scheme!.toLowerCase() === "rediss" && { rejectUnauthorized: given["skip_verify"] !== "true" },
   };
   const login = { username: decodeURIComponent(username), password: decodeURIComponent(password) };
-  return { socket, ...login, database: given["db"] ?? db, clientName: given["client_name"] };
+  return { socket, ...login, database: given["db"] ?? db, clientName: given["client_name"], isUrl: true };
 }
 
 function ofServer(given: unknown, moreKeys = ""): Given {
@@ -143,7 +146,8 @@ function timeMsOf(name: string, given: unknown): number {
   return Math.min(isDuration ? durationMsOf(given) : numberOf(name, given), MAX_TIMER_MS);
 }
 
-function settingsOf({ socket, username, password, clientName, database }: Given): Settings {
+function settingsOf({ socket, username, password, clientName, database, isUrl }: Given): Settings {
+  const first: string = socket.host || "localhost";
   const limitOf = (name: string, otherwise: number, read = timeMsOf): number => {
     const given = read(name, socket[name]);
     return given < 0 ? Infinity : given || otherwise;
@@ -157,6 +161,8 @@ function settingsOf({ socket, username, password, clientName, database }: Given)
     database: numberOf("database", database),
     isReadOnly: false,
     tls: socket.tls || null,
+    // k6 checks every server against the host of the first URL. Without a URL, that name replaces only an address.
+    tlsNameOf: (host) => (isUrl || (isIP(host) !== 0 && isIP(first) === 0) ? first : host),
     dialTimeoutMs: limitOf("dialTimeout", DIAL_TIMEOUT_MS),
     readTimeoutMs,
     poolSize: limitOf("poolSize", POOL_SIZE, numberOf),

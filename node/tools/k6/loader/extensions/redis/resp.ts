@@ -32,6 +32,9 @@ export function encode(commands: readonly Command[]): string | Buffer {
   return isText ? text : bytesOf(text);
 }
 
+/** A plan has the same limit (protocols/redis/transport.ts). A higher one would let a target use more memory. */
+const MAX_REPLY_BYTES = 64 * 2 ** 20;
+
 const CR = 13;
 const notRedis = (): Error => new Error("redis: the reply is not in the Redis protocol");
 
@@ -40,21 +43,30 @@ export class ReplyReader {
   #chunks: Buffer[] = [];
   #heldBytes = 0;
   #wantedBytes = 0;
+  /** True if the held bytes are a line without its end. */
+  #isInLine = false;
+  /** The size of what has been read of the arrays that lack items. */
+  #arrayBytes = 0;
   /** The arrays that lack items, with the innermost last. */
   readonly #arrays: { readonly items: Reply[]; readonly length: number }[] = [];
 
-  /** Returns the replies that this chunk completes. It throws if the bytes are not in the protocol. */
+  /** Returns the replies that this chunk completes. It throws if the bytes are not in the protocol, or too many. */
   read(chunk: Buffer): Reply[] {
     const replies: Reply[] = [];
     this.#chunks.push(chunk);
     this.#heldBytes += chunk.length;
     if (this.#heldBytes < this.#wantedBytes) return replies;
+    if (this.#isInLine && !chunk.includes(CR)) {
+      this.#checkSize(this.#heldBytes);
+      return replies;
+    }
     const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     let at = 0;
     this.#wantedBytes = 0;
     while (at < bytes.length) {
       const next = this.#readValue(bytes, at, replies);
       if (next === at) break;
+      this.#arrayBytes = this.#arrays.length === 0 ? 0 : this.#arrayBytes + next - at;
       at = next;
     }
     this.#heldBytes = bytes.length - at;
@@ -68,7 +80,9 @@ export class ReplyReader {
     if (!"+-:$*".includes(type)) throw notRedis();
     const lineEnd = bytes.indexOf(CR, at);
     let end = lineEnd + 2;
+    this.#isInLine = lineEnd < 0;
     if (lineEnd < 0 || end > bytes.length) return at;
+    this.#checkSize(end - at);
     const line = bytes.toString("utf8", at + 1, lineEnd);
     const number = Number(line);
     if (type === "+") this.#add(line, replies);
@@ -80,6 +94,7 @@ export class ReplyReader {
     else if (type === "*") this.#arrays.push({ items: [], length: number });
     else {
       end += number + 2;
+      this.#checkSize(end - at);
       if (end > bytes.length) {
         this.#wantedBytes = end - at;
         return at;
@@ -87,6 +102,11 @@ export class ReplyReader {
       this.#add(textOf(bytes, lineEnd + 2, end - 2), replies);
     }
     return end;
+  }
+
+  #checkSize(valueBytes: number): void {
+    if (this.#arrayBytes + valueBytes > MAX_REPLY_BYTES)
+      throw new Error(`redis: the reply is larger than ${MAX_REPLY_BYTES / 2 ** 20} MiB`);
   }
 
   #add(value: Reply, replies: Reply[]): void {
