@@ -96,6 +96,7 @@ describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
       output,
     );
     assert.match(output, /CI_OF_TEST/);
+    assert.match(output.replace(/\s+/g, " "), /stay behind: \S*classes\/old\/broken\.jar/);
   });
 
   itNightly("a function that the user's JMeter does not know either is sent as text, with a warning", async () => {

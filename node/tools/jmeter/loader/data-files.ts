@@ -18,7 +18,7 @@ const NAMED_IN_TEXT =
 /** These properties of JMeter list jars and folders, each with its own separator. JMeter reads them in this order. */
 const CLASS_PATHS = { search_paths: ";", "user.classpath": delimiter, plugin_dependency_paths: ";" };
 
-/** JMeter resolves data files against the folder of the plan, and scripts against the working directory. */
+/** JMeter looks for a script in the working directory, and for a data file there and then in the folder of the plan. */
 export interface Folders {
   readonly plan: string;
   readonly cwd: string;
@@ -46,12 +46,12 @@ export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders,
   return named.flatMap((file) => {
     const value = file.value.trim();
     const isDataSet = file.kind.endsWith("CSVDataSet");
-    const folders = isScript(file) ? [cwd] : isDataSet ? [plan] : [plan, cwd];
+    const folders = isScript(file) ? [cwd] : [...new Set([cwd, plan])];
     const found = value === "" ? [] : candidatesOf(value, folders);
-    if (found.length > 0) return found;
+    if (found.length > 0) return isDataSet && !value.includes("${") ? found.slice(0, 1) : found;
     if (/\$\{(?!__)/.test(file.written)) return candidatesOf(file.written.trim(), folders);
     if (value === "" || value.includes("${") || !(isScript(file) || (isDataSet && !mayCreate))) return [];
-    const hint = `JMeter looks for it at ${resolve(folders[0]!, value)}.`;
+    const hint = `JMeter looks for it at ${[...new Set(folders.map((folder) => resolve(folder, value)))].join(", and then at ")}.`;
     throw new LoadswarmError("PLAN_UNREADABLE", `"${file.element}" reads ${value}, which is missing`, hint);
   });
 }
@@ -103,6 +103,16 @@ export interface ClassPath {
   readonly entries: readonly string[];
   /** As in JMeter, those of a folder's subfolders do not count. */
   readonly jars: readonly string[];
+  /** The entries that depend on a variable or a function, whose value only JMeter knows. */
+  readonly unresolved: readonly string[];
+}
+
+/** Replaces each `${__P(name,default)}` whose value is known. */
+export function withProperties(text: string, properties: ReadonlyMap<string, string>): string {
+  return text.replace(
+    /\$\{__P\(([\w.-]+)(?:,([^()]*))?\)\}/g,
+    (all, name: string, usual = all) => properties.get(name) ?? usual,
+  );
 }
 
 export function classPathIn(
@@ -110,11 +120,13 @@ export function classPathIn(
   properties: ReadonlyMap<string, string>,
   cwd: string,
 ): ClassPath {
-  const entries = [
+  const written = [
     ...Object.entries(CLASS_PATHS).flatMap(([name, separator]) => (properties.get(name) ?? "").split(separator)),
-    ...elements.flatMap((element) => propertyOf(element, "TestPlan.user_define_classpath").split(",")),
-  ]
-    .map((entry) => entry.trim())
+    ...elements.flatMap((element) =>
+      withProperties(propertyOf(element, "TestPlan.user_define_classpath"), properties).split(","),
+    ),
+  ].map((entry) => entry.trim());
+  const entries = written
     .filter((entry) => entry !== "" && !entry.includes("${"))
     .map((entry) => resolve(cwd, entry))
     .filter((path) => isFolder(path) || (isFile(path) && isJar(path)));
@@ -124,7 +136,11 @@ export function classPathIn(
       .map((name) => join(path, name));
   const jars = entries.flatMap((path) => (isFolder(path) ? inside(path).filter(isJar).filter(isFile) : [path]));
   const hasResources = entries.some((path) => isFolder(path) && !resourcesIn(path).next().done);
-  return { entries: hasResources ? [...new Set(entries)] : [], jars };
+  return {
+    entries: hasResources ? [...new Set(entries)] : [],
+    jars,
+    unresolved: written.filter((entry) => entry.includes("${")),
+  };
 }
 
 const isJar = (path: string): boolean => path.endsWith(".jar");
@@ -134,6 +150,11 @@ const isFolder = (path: string): boolean => statsOf(path)?.isDirectory() ?? fals
 export function hiddenIn(entry: string): string[] {
   const names = isFolder(entry) ? readdirSync(entry).filter((name) => /^\.(?!git|DS_Store)/.test(name)) : [];
   return names.map((name) => join(entry, name)).filter(isFile);
+}
+
+/** Lists the jars in the subfolders of an entry of the class path. JMeter does not load them, but a script may. */
+export function deeperJarsIn(entry: string): string[] {
+  return isFolder(entry) ? globSync("*/**/*.jar", { cwd: entry }).map((name) => join(entry, name)) : [];
 }
 
 /** Yields the classes and resources below an entry of the class path. Hidden files, such as .git and .env, stay behind. */

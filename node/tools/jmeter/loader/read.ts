@@ -17,7 +17,15 @@ import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts"
 import { flagsIn, withFolders } from "../runtime/java.ts";
 import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
-import { classPathIn, hiddenIn, isScript, pathProperties, resourcesIn } from "./data-files.ts";
+import {
+  classPathIn,
+  deeperJarsIn,
+  hiddenIn,
+  isScript,
+  pathProperties,
+  resourcesIn,
+  withProperties,
+} from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { withJars } from "./plug-ins.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
@@ -30,8 +38,8 @@ import {
   sharedStateOf,
 } from "./shared-state.ts";
 
-/** The warning on hidden files of the class path names this many. */
-const MAX_HIDDEN_NAMED = 5;
+/** The warning on the class path names this many files. */
+const MAX_NAMED = 5;
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
@@ -222,6 +230,7 @@ async function projectOf(file: string, context: Context) {
     local,
     jars,
     classPath: classPath.entries,
+    unresolvedClassPath: classPath.unresolved,
   };
 }
 
@@ -256,16 +265,15 @@ function filesOf(project: Project, { warn }: Context) {
   const { elements, codeIn, inspection, folders, texts, properties, included, given, local, isRemote } = project;
   const mayCreate = elements.some((each) => each.kind === "SystemSampler" || writesFiles(codeIn(each)));
   const paths = filesOfElements(inspection.files, folders, mayCreate);
-  const known = (text: string): string =>
-    text.replace(
-      /\$\{__P\(([\w.-]+)(?:,([^()]*))?\)\}/g,
-      (all, name: string, usual = all) => properties.values.get(name) ?? usual,
-    );
   const { resultsFile = "" } = project.options;
   const outputs = [resultsFile, ...inspection.outputs.map(({ path }) => path)].map((path) => resolve(local.cwd, path));
   const named = pathProperties(properties, folders);
   const guessed = [
-    ...filesInTexts(texts.map(known), inspection.variables, folders),
+    ...filesInTexts(
+      texts.map((text) => withProperties(text, properties.values)),
+      inspection.variables,
+      folders,
+    ),
     ...(isRemote ? named.flatMap(({ files }) => files) : []),
     ...(isRemote ? project.classPath.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)]) : []),
   ];
@@ -278,21 +286,14 @@ function filesOf(project: Project, { warn }: Context) {
   ];
   const sources = new Map([...all.map((path) => [path, path] as const), ...properties.files]);
   if (!isRemote) return { sources, flags: given, absolute: [] };
-  const hidden = project.classPath.flatMap(hiddenIn).filter((path) => !sources.has(path));
-  if (hidden.length > 0) {
-    const names = firstNames(
-      hidden.map((path) => relative(local.cwd, path)),
-      MAX_HIDDEN_NAMED,
-    );
-    warn(`hidden files of the class path stay behind: ${names}; send those that the plan reads with --include`);
-  }
+  warnOfClassPath(project, sources, warn);
   const found = named.filter(({ value }) => isAbsolute(value));
   const written = [
     ...texts,
     ...properties.values.values().filter((text) => !found.some(({ value }) => value === text)),
   ];
   const flags = withRelativePaths(given, inspection, written, folders);
-  // Only data sets look for a relative path in the plan's folder.
+  // Only data sets look for a relative path in the plan's folder too.
   const isRelative = (name: string): boolean =>
     flags.some(([, entry], i) => entry !== given[i]![1] && entry.startsWith(`${name}=`));
   const absolute = found.filter(({ name }) => folders.plan !== folders.cwd || !isRelative(name));
@@ -301,6 +302,17 @@ function filesOf(project: Project, { warn }: Context) {
   if (given.some(([flag]) => flag === "-p")) return { sources, flags, absolute };
   sources.set(join(local.cwd, BASE_PROPERTIES), join(local.home, "bin", "jmeter.properties"));
   return { sources, flags: [["-p", BASE_PROPERTIES] as const, ...flags], absolute };
+}
+
+/** Names what the class path has and the agents do not get. */
+function warnOfClassPath(project: Project, sent: ReadonlyMap<string, string>, warn: Context["warn"]): void {
+  const { classPath, unresolvedClassPath, local } = project;
+  const files = classPath.flatMap((entry) => [...hiddenIn(entry), ...deeperJarsIn(entry)]);
+  const left = files.filter((path) => !sent.has(path) && !isInside(local.home, path));
+  const names = [...unresolvedClassPath, ...left.map((path) => relative(local.cwd, path))];
+  if (names.length === 0) return;
+  const listed = firstNames(names, MAX_NAMED);
+  warn(`these parts of the class path stay behind: ${listed}; send those that the plan needs with --include`);
 }
 
 function checkOptions(name: string, { options, origin }: Context): void {

@@ -174,10 +174,16 @@ describe("the files of a plan", () => {
       "plans/u1.csv",
       "plans/u2.csv",
     ]);
-    assert.throws(
-      () => filesOfElements([named("CSVDataSet", "other.txt")], folders),
-      /"it" reads other\.txt, which is missing/,
-    );
+    assert.throws(() => filesOfElements([named("CSVDataSet", "none.txt")], folders), {
+      message: /"it" reads none\.txt, which is missing/,
+      hint: `JMeter looks for it at ${cwd}/none.txt, and then at ${cwd}/plans/none.txt.`,
+    });
+  });
+
+  it("are taken from the working folder first, if a data set reads them", () => {
+    for (const name of ["both.csv", "plans/both.csv"]) write(name);
+    const files = ["./other.txt", "both.csv", "u1.csv"].map((name) => named("CSVDataSet", name));
+    assert.deepEqual(names(filesOfElements(files, folders)), ["both.csv", "other.txt", "plans/u1.csv"]);
   });
 
   it("include those that functions and scripts name, and no others", () => {
@@ -191,8 +197,16 @@ it("a folder of the class path has its own jars, and the classes and resources b
   const [a, , ofClass, resource, , c] = names.map((name) => write(name));
   const found = (name, value) => classPathIn([], new Map([[name, value]]), cwd);
   const entries = ["cp", "only"].map((name) => join(cwd, name));
-  assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c] });
-  assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a] });
+  assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c], unresolved: [] });
+  assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a], unresolved: [] });
+  const ofPlan = {
+    properties: [["TestPlan.user_define_classpath", "${__P(lib,none)}/a.jar,${__P(b,only)},${own}/d.jar"]],
+  };
+  assert.deepEqual(classPathIn([ofPlan], new Map([["lib", "cp"]]), cwd), {
+    entries: [],
+    jars: [a, c],
+    unresolved: ["${own}/d.jar"],
+  });
   assert.deepEqual([...resourcesIn(entries[0])].sort(), [resource, ofClass]);
   const [hidden] = ["cp/.env", "cp/.gitignore"].map((name) => write(name));
   assert.deepEqual([...entries, a].flatMap(hiddenIn), [hidden]);
