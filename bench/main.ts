@@ -15,7 +15,6 @@ import { runPeers, type PeersFlags, runRow, runSite, writeDocs } from "./peers/c
 import { WORKLOADS } from "./peers/workloads.ts";
 import { runReceiver } from "./receiver.ts";
 import { runScripts } from "./scripts.ts";
-import { runStart } from "./start.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
 
@@ -74,7 +73,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   dashboards  Measure the CPU time that Prometheus needs to load each dashboard, and exit with 1 if one needs too much.
               --agents 200  --only run-overview,…  --histograms native,classic  --rounds 3
               --panels lists the cost of each panel, and --from DIR takes the dashboards' JSON from that folder.
-  start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
+  start       Measure the time to the first request and to the exit, beside the last release and k6. It takes --only and --rounds.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
   sql         Compare SELECT 1 through k6/x/sql with a bare loop over its client and with pgbench.
@@ -111,6 +110,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   traces: () => import("./traces.ts"),
   agents: () => import("./k6-on-agents.ts"),
   swarm: () => import("./swarm/swarm.ts"),
+  start: () => import("./start.ts"),
 };
 
 const { values, positionals } = parseArgs({
@@ -120,7 +120,7 @@ const { values, positionals } = parseArgs({
     .slice(2)
     .filter(
       (arg, i) =>
-        !["swarm", "agents", "dashboards", "traces", "jmeter", "latency", "tokens"].includes(process.argv[2]!) ||
+        !["swarm", "agents", "dashboards", "traces", "jmeter", "latency", "tokens", "start"].includes(process.argv[2]!) ||
         i === 0 ||
         arg === "--help",
     ),
@@ -153,7 +153,6 @@ else if (what === "think") await runThink();
 else if (what === "growth") process.exitCode = (await runGrowth(values.only)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
 else if (what === "receiver") await runReceiver();
-else if (what === "start") await runStart(file);
 else if (what === "data") process.exitCode = (await runData()) ? 0 : 1;
 else if (Object.hasOwn(ON_DEMAND, what))
   process.exitCode = (await (await ON_DEMAND[what]!()).run(process.argv.slice(3))) === false ? 1 : 0;
