@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
-import { checkBounds, shapeOf } from "./bounds.ts";
+import { checkBounds, shapeOf } from "./bounds-scan.ts";
 import type { Loose } from "./check.ts";
 
 // 64-bit integers are decoded as JavaScript numbers. Values above 2^53 are rounded and then fail the range checks.

@@ -14,12 +14,9 @@ import { networkOf } from "../../net/network.ts";
 import { PYTHON_PLATFORM } from "../../plan/own-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
-import { HttpDriver } from "../../protocols/http/driver.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
-import { observe } from "../observe/observer.ts";
-import { ask } from "../observe/queries.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
@@ -114,6 +111,10 @@ export class RunSupport {
     const { config, nowMs } = this.#options;
     const secrets = await new SecretsDirectory(config.secretsDir, config.ownKeyFiles).read(secretNames(plan));
     const network = networkOf(plan, { files: this.store.inMemory(plan.files ?? {}), secrets });
+    const [{ HttpDriver }, { ask }] = await Promise.all([
+      import("../../protocols/http/driver.ts"),
+      import("../observe/queries.ts"),
+    ]);
     const driver = new HttpDriver(new TargetGuard(config.guard));
     const asked = ask(prometheus, nowMs(), { driver, network, secrets }, new AbortController().signal);
     // A value of NaN is accepted, because a ratio of two rates has it until the load begins.
@@ -173,4 +174,9 @@ export class RunSupport {
     const state = others.some((one) => one.state === "alive") ? "alive" : "unreachable";
     return others.filter((one) => one.state === state).map(({ member }) => member);
   }
+}
+
+/** Loads the observer and its HTTP client only for a plan that needs them. */
+async function observe(...given: Parameters<typeof import("../observe/observer.ts").observe>): Promise<void> {
+  return (await import("../observe/observer.ts")).observe(...given);
 }
