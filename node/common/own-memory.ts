@@ -1,7 +1,7 @@
 // Reads the memory that this process uses, and returns to the system what it has freed.
 
 import { orElse } from "./or-else.ts";
-import { callSystem } from "./system-call.ts";
+import { callSystem } from "./system-call.mjs";
 
 let lastBytes = 0;
 

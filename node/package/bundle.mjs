@@ -12,6 +12,7 @@ import { dirname, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { decodedMappings, TraceMap } from "@jridgewell/trace-mapping";
 import { build } from "esbuild";
+import { writeStubsAndCaches } from "./code-cache.mjs";
 
 /** @import { Plugin } from "esbuild" */
 
@@ -109,6 +110,8 @@ function relocated(file) {
       .replaceAll("import.meta.dirname", `bundledSourceFolder(${name})`)
       .replaceAll("import.meta.resolve(", "bundledResolve(")
       .replaceAll("import.meta.main", "false")
+      .replaceAll("import.meta.filename", "bundledStub")
+      .replaceAll("import(moduleUrl)", "bundledImport(moduleUrl)")
   );
 }
 
@@ -217,7 +220,7 @@ function buildOne(entryPoint, folder, packageUrl) {
     format: "esm",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
     inject: [IN_BUNDLE],
-    define: { BUNDLED_PACKAGE_URL: JSON.stringify(packageUrl) },
+    define: { BUNDLED_PACKAGE_URL: JSON.stringify(packageUrl), "import.meta.url": "bundledCodeUrl" },
     plugins: [toolParts(TOOL_PARTS[entryPoint]), program],
     sourcemap: "external",
     sourcesContent: false,
@@ -266,9 +269,14 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
   const outputFiles = builds.flatMap((each) => each.outputFiles);
   const inputs = new Set(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   mkdirSync(folder, { recursive: true });
+  /** @type {Map<string, string>} */
+  const codes = new Map();
   const written = outputFiles.map(({ path, text }) => {
-    const file = path.replace(/\.map$/, ".lines");
-    writeFileSync(file, file === path ? inAscii(text) : lineTable(text, folder));
+    const isMap = path.endsWith(".map");
+    const file = path.replace(/mjs(\.map)?$/, isMap ? "code.mjs.lines" : "code.mjs");
+    const content = isMap ? lineTable(text, folder) : asFunction(inAscii(text));
+    if (!isMap) codes.set(path, content);
+    writeFileSync(file, content);
     return file;
   });
   const read = [...inputs].filter((input) => !/^(required|builtin|absent):[^.]/.test(input));
@@ -277,8 +285,21 @@ export async function bundle(folder, packageUrl = new URL("../../", import.meta.
   return [
     ...written,
     ...(await bundleLibp2p(read.filter((input) => input.startsWith("libp2p:")).map(fileOf), folder)),
+    ...(await writeStubsAndCaches(folder, codes)),
     ...["package.json", ...read].map((input) => resolve(PACKAGE, fileOf(input))),
   ];
+}
+
+/**
+ * Turns a bundle into one function, which stub.mjs calls, because V8 can cache the called functions of a script but not
+ * of a module. Line numbers do not change. Only the module of a job has an export that is used.
+ * @param {string} bundled
+ */
+function asFunction(bundled) {
+  const exported = /^export \{[\w\s,]*\};\s*(?![^])/m.exec(bundled)?.[0] ?? "";
+  const body = bundled.slice(0, bundled.length - exported.length).replace(/^#!.*/, "");
+  const result = /^ +job,?$/m.test(exported) ? "{ job }" : "{}";
+  return `export default (async function (bundledCodeUrl, bundledStub, bundledImport) { "use strict"; ${body}return ${result}; })`;
 }
 
 /**

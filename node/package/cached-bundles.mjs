@@ -31,7 +31,8 @@ export async function cachedBundles(root, cache, node) {
 
 /** @type {(cache: string, root: string, node: string) => Promise<string>} */
 async function bundlesIn(cache, root, node) {
-  const home = join(cache, "bundles", shortHash(root));
+  // The code cache fits only the Node that has made it.
+  const home = join(cache, "bundles", shortHash(`${root} ${node}`));
   mkdirSync(home, { recursive: true });
   const earlier = readdirSync(home).map((name) => join(home, name));
   const current = earlier.sort().findLast(isCurrent);
@@ -39,7 +40,7 @@ async function bundlesIn(cache, root, node) {
   const folder = mkdtempSync(join(home, `${Date.now()}-`));
   try {
     const files = await bundleInto(folder, root, node);
-    writeFileSync(join(folder, RECORD), JSON.stringify(files.map((file) => [file, stampOf(file)])));
+    writeFileSync(join(folder, RECORD), JSON.stringify([...files, node].map((file) => [file, stampOf(file)])));
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
     throw error;
@@ -51,7 +52,7 @@ async function bundlesIn(cache, root, node) {
 }
 
 /**
- * Returns false after an upgrade, or if a source, a dependency or a bundle has changed, moved or been removed.
+ * Returns false after an upgrade, or if Node, a source, a dependency or a bundle has changed, moved or been removed.
  * @param {string} folder
  */
 function isCurrent(folder) {

@@ -2,23 +2,16 @@
 // The `loadswarm` command of the installed package. This folder is plain JavaScript, so that Node 20 can run it.
 // @ts-check
 
-import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import module from "node:module";
-import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
+import { callSystem } from "../common/system-call.mjs";
 import { isUnderNohup } from "./nohup.mjs";
 import { program } from "./program.mjs";
 
+const M_MMAP_THRESHOLD = -3;
+
 const args = process.argv.slice(2);
 const [command = ""] = args;
-/**
- * These commands, and tool commands such as `loadswarm k6`, may run for hours. For them, it is worth the 50 ms that it
- * takes to restart Node with better malloc settings.
- */
-const isLongRunning =
-  ["agent", "run", "breakpoint"].includes(command) ||
-  (/^\w+$/.test(command) && existsSync(new URL(`../tools/${command}/command`, import.meta.url)));
 /** A shell passes these file descriptors for `<(…)` or `3>FILE`. `process.execve` would close them. */
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),
@@ -34,16 +27,16 @@ try {
   if (command === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
   const hasExecve = process.platform !== "win32" && process.execve !== undefined;
   const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);
-  // malloc reads its settings only when a process starts.
-  const lacksSetting = process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined;
-  if (node === process.execPath && !(canReplace && lacksSetting && isLongRunning)) {
+  if (node === process.execPath) {
+    // malloc has read its variable when this process started, so only children get the setting from there.
+    if (process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined)
+      callSystem("libc.so.6", "mallopt", M_MMAP_THRESHOLD, Number(env["MALLOC_MMAP_THRESHOLD_"]));
     Object.assign(process.env, env);
     module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
     await import(pathToFileURL(main).href);
   } else if (canReplace) {
-    const flags = node === process.execPath ? process.execArgv : [];
-    process.execve?.(node, [node, ...flags, main, ...args], { ...process.env, ...env });
-  } else supervise(node, [main, ...args], { ...process.env, ...env });
+    process.execve?.(node, [node, main, ...args], { ...process.env, ...env });
+  } else await supervise(node, [main, ...args], { ...process.env, ...env });
 } catch (error) {
   process.stderr.write(`loadswarm: ${error instanceof Error ? error.message : error}\n`);
   process.exitCode = 1;
@@ -56,7 +49,8 @@ try {
  * @param {string[]} argv
  * @param {NodeJS.ProcessEnv} env
  */
-function supervise(node, argv, env) {
+async function supervise(node, argv, env) {
+  const [{ spawn }, { constants }] = await Promise.all([import("node:child_process"), import("node:os")]);
   const length = 1 + Math.max(2, ...descriptors);
   const passed = Array.from({ length }, (_, fd) => (fd <= 2 ? "inherit" : descriptors.includes(fd) ? fd : "ignore"));
   const child = spawn(node, argv, { env, stdio: [...passed, "ipc"] });

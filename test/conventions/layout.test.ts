@@ -203,9 +203,11 @@ const LOADED_BY_COMMANDS = ["examples/target/", "sim/"];
 /** These files of the simulator are programs of their own, so they need arguments, threads and files. */
 const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
 
-/** Users start or import these files. The bundler finds those in jslib and extensions of k6's loader by their paths. */
+/** Users start or import these files. The bundlers find the stubs, k6's jslib and its extensions by their paths. */
 const ENTRY_POINTS = [
   ...TABLE_IMPORTERS.map((file) => `node/${file}`),
+  "node/package/stub.mjs",
+  "node/package/recording-stub.mjs",
   ...["launcher.mjs", "library.mjs", "library.d.mts", "script.d.mts", "bundle.mjs", "in-bundle.mjs"].map(
     (file) => `node/package/${file}`,
   ),

@@ -20,7 +20,7 @@ function installation(t) {
     writeFileSync(at(path), text);
   };
   const main = (text) => write("loadswarm/node/main.ts", `import word from "word";\n${text}`);
-  for (const part of ["node/package", "node/common/cache.mjs"])
+  for (const part of ["node/package", "node/common/cache.mjs", "node/common/system-call.mjs"])
     cpSync(join(ROOT, part), at(`loadswarm/${part}`), { recursive: true });
   for (const name of ["esbuild", "@jridgewell"]) symlinkSync(join(ROOT, "node_modules", name), at(name));
   for (const file of ENTRY_POINTS) write(`loadswarm/${file}`, "");
@@ -104,7 +104,7 @@ it("says which package is missing", (t) => {
 
 it("bundles the real program without leaving a require() that only the sources could answer", async (t) => {
   const { home } = installation(t);
-  const bundles = (await bundle(join(home, "real"))).filter((file) => /\/real\/.*\.mjs$/.test(file));
+  const bundles = (await bundle(join(home, "real"))).filter((file) => /\/real\/.*\.code\.mjs$/.test(file));
   assert.equal(bundles.length, ENTRY_POINTS.length);
   for (const file of bundles)
     assert.deepEqual(

@@ -7,7 +7,7 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { SharedClock } from "../../timing/clock.ts";
 import { timeZoneIn } from "../programs/time-zone.ts";
 import type { Measured } from "../recording/report.ts";
-import { shrinkHeapRegularly } from "../threads/garbage.ts";
+import { allowPretenuring, shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
 import { memoryWarning, tlsKiBOf } from "../threads/vu-limit.ts";
@@ -43,7 +43,10 @@ export class EngineTenant implements Tenant {
         if (snapshot.done) this.#last = snapshot;
         else this.#report(snapshot, this.#engine.measure()[0]!);
       },
-      onFinished: (measured) => this.#report(this.#last!, measured),
+      onFinished: (measured) => {
+        allowPretenuring(true);
+        this.#report(this.#last!, measured);
+      },
       onAbort: (run, reason, isException = false) => host.send({ kind: "abort", run, reason, isException }),
       onLog: (run, lines) => host.send({ kind: "log", run, lines }),
       onSamples: (_, batch) => host.send({ kind: "samples", batch }),
@@ -66,6 +69,7 @@ export class EngineTenant implements Tenant {
         );
       case "assign": {
         const { assignment, inputs, isResumed } = message;
+        if (this.#last === null && !this.#engine.hasRuns) allowPretenuring(false);
         if (this.#last === null) this.#engine.assign(assignment, { inputs: { ...inputs, files }, isResumed });
         return this.#checkMemory(assignment);
       }

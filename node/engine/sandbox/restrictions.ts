@@ -13,10 +13,10 @@ export interface Restrictions {
   readonly cwd: string;
 }
 
-/** These variables tune Node, name the trusted certificates or are needed on Windows. None holds a secret. */
-const INHERITED =
-  `MALLOC_MMAP_THRESHOLD_ NODE_EXTRA_CA_CERTS NODE_USE_SYSTEM_CA SSL_CERT_DIR SSL_CERT_FILE SystemRoot TZ
-  UV_THREADPOOL_SIZE`.split(/\s+/);
+/** These variables tune Node or are needed on Windows. None holds a secret. */
+const INHERITED = ["MALLOC_MMAP_THRESHOLD_", "SystemRoot", "TZ", "UV_THREADPOOL_SIZE"];
+/** These name the trusted certificates. Node may parse all of those at its start, so only a sandbox with a network gets them. */
+const INHERITED_FOR_TLS = ["NODE_EXTRA_CA_CERTS", "NODE_USE_SYSTEM_CA", "SSL_CERT_DIR", "SSL_CERT_FILE"];
 
 const SOURCES = dirname(dirname(import.meta.dirname));
 /** In an installed package this is the folder of the bundles. */
@@ -26,7 +26,8 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
   const cache = compileCache();
   const program = [SOURCES, ENTRY_POINTS, join(dirname(SOURCES), "package.json")];
   const readable = [...program, ...packageFolders(), ...cache];
-  const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
+  const names = hasNetwork ? [...INHERITED, ...INHERITED_FOR_TLS] : INHERITED;
+  const inherited = names.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
   // Threads call the system for timestamps on Linux, and for finer timers on Windows.
   const needsFfi = mayHaveTimestamps() || process.platform === "win32";
   return {
@@ -36,8 +37,6 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--allow-worker",
       // Give the young generation the same limit as a load thread's (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
-      // V8 takes requests in flight for long-lived objects, and would then allocate later ones in the old generation.
-      "--no-allocation-site-pretenuring",
       // So little survives a collection of the young generation that waking helper threads costs more than it saves.
       "--no-parallel-scavenge",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),

@@ -50,6 +50,14 @@ export function limitHeapGrowth(percent: number): void {
 }
 
 /**
+ * V8 takes requests in flight for long-lived objects, and would then allocate later ones in the old generation, which it calls
+ * pretenuring. Turn that off only for the load, because V8 meanwhile rejects all cached code, also that of Node's own modules.
+ */
+export function allowPretenuring(isAllowed: boolean): void {
+  setFlagsFromString(isAllowed ? "--allocation-site-pretenuring" : "--no-allocation-site-pretenuring");
+}
+
+/**
  * Runs a computation of seconds that builds a large structure and then drops it. Collections during it would find
  * little garbage, and V8's last tier of optimisation would cost more than it saves. Together they add half to its CPU time.
  */

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { crc32 } from "node:zlib";
 
 const SOURCES = join(import.meta.dirname, "..", "..");
-/** The compiled result depends on these packages. */
+/** The compiled result depends on these packages. A bundle contains all of them but esbuild. */
 const PACKAGES = ["esbuild", "acorn", "magic-string", "@jridgewell/trace-mapping"];
 
 let version: string | undefined;
@@ -15,10 +15,10 @@ let version: string | undefined;
 export function compilerVersion(): string {
   if (version !== undefined) return version;
   const parts = [process.version];
-  // In an installed package, this names the bundle that holds the whole command.
+  // In an installed package, this names the stub of the command's bundle, which holds that bundle's checksum.
   const own = import.meta.filename;
   const isBundle = !own.endsWith(".ts");
-  const packages = PACKAGES.map((name) => fileURLToPath(import.meta.resolve(name)));
+  const packages = (isBundle ? ["esbuild"] : PACKAGES).map((name) => fileURLToPath(import.meta.resolve(name)));
   for (const file of [...(isBundle ? [own] : sourceFiles()), ...packages]) {
     // Nobody forges our own files, and SHA-256 would take a tenth of a second at each start.
     const bytes = readFileSync(file);
