@@ -120,7 +120,9 @@ const { values, positionals } = parseArgs({
     .slice(2)
     .filter(
       (arg, i) =>
-        !["swarm", "agents", "dashboards", "traces", "jmeter", "latency", "tokens", "start"].includes(process.argv[2]!) ||
+        !["swarm", "agents", "dashboards", "traces", "jmeter", "latency", "tokens", "start"].includes(
+          process.argv[2]!,
+        ) ||
         i === 0 ||
         arg === "--help",
     ),

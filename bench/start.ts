@@ -68,7 +68,10 @@ export async function run(args: string[]): Promise<boolean> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
   await using target = await Target.start(folder.path);
   checkOutRelease(join(folder.path, "checkout"));
-  const versions = [installed("loadswarm", folder.path), installed("release", folder.path, join(folder.path, "checkout"))];
+  const versions = [
+    installed("loadswarm", folder.path),
+    installed("release", folder.path, join(folder.path, "checkout")),
+  ];
   let isReached = true;
   for (const name of among(values.only, Object.keys(ROWS), "--only")) {
     const row = ROWS[name]!;

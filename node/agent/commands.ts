@@ -12,6 +12,7 @@ import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { type Ceiling, plannedExcesses } from "../plan/schedule/ceilings.ts";
+import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
@@ -43,7 +44,10 @@ import { runToJoin, survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
 import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
-/** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
+/**
+ * A swarm starts a run this long after its publication, or sooner if all members respond quickly
+ * (core/results/start-lead.ts). A plan reaches 200 agents in well under half a second.
+ */
 const START_LEAD_MS = 2000;
 /** The longest start delay that slow-starting load threads can cause. It keeps one stall from delaying a run further. */
 const MAX_START_LEAD_MS = 10_000;
@@ -54,6 +58,8 @@ const MAX_START_LEAD_MS = 10_000;
 const SOLO_START_LEAD_MS = 20;
 /** The load threads get this long to receive the result of `setup`. A lower value could drop the first iteration. */
 const LEAD_AFTER_SETUP_MS = 400;
+/** A prepared run gets this long to reach its processes. A lower value would make a busy agent miss its first iteration. */
+const PREPARED_LEAD_MS = 50;
 
 /** The wire format refuses longer texts. No host name is that long. */
 const MAX_ORIGIN_LENGTH = 512;
@@ -62,6 +68,12 @@ const MAX_ORIGIN_LENGTH = 512;
 function originOf(url: string): string {
   const { protocol, host } = new URL(url);
   return `${protocol}//${host}`;
+}
+
+/** Fixed iterations need no lead, because they are all sent however late they begin. */
+function preparedLeadMs(plan: Plan): number {
+  if (plan.scenarios.every(({ executor }) => hasFixedIterations(executor))) return 0;
+  return phaseTimeoutMs(plan, "setup") === null ? PREPARED_LEAD_MS : LEAD_AFTER_SETUP_MS;
 }
 
 export function startLeadMsOf({ listen }: CheckedConfig): number {
@@ -145,7 +157,8 @@ export class Commands {
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
-    const unready = await this.#unreadyFor(request, needsPreparation({ ...parsed, level }));
+    const isPrepared = needsPreparation({ ...parsed, level });
+    const unready = await this.#unreadyFor(request, isPrepared);
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
@@ -165,7 +178,7 @@ export class Commands {
       leadMs: Math.max(
         threadsLeadMs,
         this.#options.engine.leadMs(parsed.plan),
-        phaseTimeoutMs(parsed.plan, "setup") === null ? 0 : LEAD_AFTER_SETUP_MS,
+        isPrepared ? preparedLeadMs(parsed.plan) : 0,
       ),
       needsQuorum: true,
       level,

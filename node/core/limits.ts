@@ -237,8 +237,8 @@ export const IDLE_HEARTBEAT_WINDOWS = 4;
  */
 export const IDLE_AFTER_WINDOWS = 20;
 /**
- * Heartbeats are urgent for this many windows after idle mode ends, because a run starts two seconds after it is
- * published and needs a lease by then.
+ * Heartbeats are urgent for this many windows after idle mode ends, because a run starts within two seconds of its
+ * publication and needs a lease by then.
  */
 export const ACTIVATING_WINDOWS = 2;
 /**
@@ -683,10 +683,10 @@ export const STRAGGLER_MS = 5000;
 export const MIN_DIRECTOR_POLL_MS = 100;
 export const MAX_DIRECTOR_POLL_MS = 3000;
 /**
- * A prepared run starts at least this long after its start time is chosen, because processing the members' responses
- * has already used some of that time. A lower value would make a lone, busy agent miss its first iteration.
+ * The lead of a start after a poll that all members have answered (results/start-lead.ts). `minLeadMs` covers one
+ * retransmission and the way to the load threads. With lower values, members would begin late on a network that loses packets.
  */
-export const MIN_PREPARED_LEAD_MS = 50;
+export const QUICK_START = { minLeadMs: 400, roundTrips: 8 } as const;
 /**
  * A run spreads this long after the start of the window in which a thread was found overloaded. With a lower value, all load
  * would pause until the members' receipts are in. With a higher one, more of the thread's arrivals would expire.

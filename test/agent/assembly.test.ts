@@ -106,6 +106,17 @@ it("a run starts later if load threads are slow to start, but by at most 10 s", 
   );
 });
 
+it("a lone agent waits before a prepared run only if that has iterations which could be missed", async (t) => {
+  const { agent, inputs } = await setUp(t, () => ({ kind: "tooManyRuns" }));
+  const fixed = { executor: "shared-iterations", vus: 1, iterations: 1, flow: [{ get: "/" }] };
+  for (const one of [fixed, hits])
+    await agent.commands.publish(textOf({ setup: [{ get: "/" }], scenarios: { one } }), null);
+  assert.deepEqual(
+    inputs.map(({ leadMs }) => leadMs),
+    [0, 400],
+  );
+});
+
 it("the run of another plan is not returned for a key that was used again", async (t) => {
   const { agent } = await setUp(t, () => ({ kind: "published", run: RUN, created: false }));
   assert.deepEqual(await agent.commands.publish(textOf(), "key"), { ok: false, faults: [KEY_REUSED] });

@@ -2,6 +2,7 @@
 // not ready, and who runs its teardown. Of other runs it only leaves out the members that refuse them. Only the first member in the run's hash order decides, and only under a lease.
 // Every decision is stored in the run's record, so the next member can continue if the director is lost.
 
+import { setupFileOf } from "../../common/setup-file.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Agreement } from "../agreement/agreement.ts";
@@ -11,7 +12,6 @@ import {
   MAX_DIRECTOR_POLL_MS,
   MAX_PHASE_ATTEMPTS,
   MIN_DIRECTOR_POLL_MS,
-  MIN_PREPARED_LEAD_MS,
   NEVER,
   PHASE_SLACK_MS,
   PREPARE_TIMEOUT_MS,
@@ -37,6 +37,8 @@ export interface Poll {
   readonly reported: ReadonlySet<MemberId>;
   /** True if the load has ended and drained on all members. */
   readonly isDrained: boolean;
+  /** The lead that a start needs, going by this poll's round trip. */
+  readonly leadMs: number;
   readonly zoneOf: (id: MemberId) => string | undefined;
   readonly isLeaving: (id: MemberId) => boolean;
 }
@@ -56,7 +58,7 @@ interface From {
 export type Change = Partial<RunControl> | null;
 
 export class Director {
-  /** The load starts at least this long after the decision. */
+  /** The load starts this long after the decision, unless a poll allows less. */
   leadMs: number;
   readonly #agreement: () => Agreement;
   #order: { readonly view: AgreedView; readonly spec: RunSpec; readonly ids: readonly MemberId[] } | null = null;
@@ -189,7 +191,10 @@ export class Director {
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
     if (awaitsFirstRenewal(run, nowMs)) return null;
-    const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
+    // Code is loaded once a member is ready, but a plan's steps may need precompiling, and a long result of setup fetching.
+    const needsOnlyTime = plan.hasCode && setupFileOf(control.setup?.result?.data) === null;
+    const leadMs = needsOnlyTime ? Math.min(this.leadMs, poll.leadMs) : this.leadMs;
+    const startAtMs = nowMs + Math.max(leadMs, plan.start.delayMs);
     if (startAtMs + maxDurationMs(plan) > spec.notAfterMs) return null;
     // Include members that were just removed, because they keep their part of the load while their lease may last.
     const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);

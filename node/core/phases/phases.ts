@@ -13,6 +13,7 @@ import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
+import { leadAfter } from "../results/start-lead.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
@@ -234,6 +235,8 @@ export class Phases {
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
     if (!this.#isDirected(run)) return;
+    // These results may have ended the run, and then its teardown or its release is due.
+    if (!isActive(run, nowMs)) this.#nextMs = nowMs;
     if (!this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
     const { view, collected } = gather.pendingQuery;
     if (view !== membership.agreement.view) return;
@@ -246,6 +249,7 @@ export class Phases {
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
       // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
+      leadMs: leadAfter(gather, membership.agreement),
       zoneOf: (id) => membership.members.get(id)?.zone,
       isLeaving: (id) => membership.members.get(id)?.state === "left",
     };

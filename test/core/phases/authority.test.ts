@@ -39,7 +39,7 @@ for (const [name, happen, count, self = FIRST] of [
       membership,
       results,
       amend: (_, change) => changes.push(change),
-    }).gathered(run, { pendingQuery }, {}, NOW);
+    }).gathered(run, { pendingQuery, wanted: all, dialled: all }, {}, NOW);
     assert.equal(changes.length, count);
   });
 

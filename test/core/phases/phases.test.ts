@@ -38,6 +38,12 @@ describe("a run with phases", () => {
     assert.ok(!JSON.stringify(summary).includes("token"), "the summary shows the result of setup");
   });
 
+  it("is released in the instant of its last report if it has no teardown", () => {
+    const solo = new Solo(scriptPlan({ setupTimeoutMs: undefined, teardownTimeoutMs: undefined })).start();
+    solo.report();
+    assert.deepEqual([statesOf(solo).at(-1), solo.of("release").length], ["finished", 1]);
+  });
+
   it("waits for the late last report of a living agent, but not forever", () => {
     const [slow, stuck] = [new Solo(plan(2, 1)), new Solo(plan(2, 1))];
     const outcomeOf = (solo) => [solo.summary().state, solo.summary().agents.lost];

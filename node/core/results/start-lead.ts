@@ -1,0 +1,22 @@
+// Decides how soon a run can start after a poll of the members.
+//
+// Every member must have the start time before it comes, and must have left idle mode and gained a lease. That takes a
+// few trips across the swarm. The poll has just made one such trip there and back, with the delays of the network and of
+// busy members as they are now. So the lead is a multiple of its duration, and the full lead is for a swarm that is in trouble.
+
+import { QUICK_START } from "../limits.ts";
+import { count, isEmpty, isWithin } from "../view/bitset.ts";
+import type { Deps, Gather } from "./coordinator.ts";
+
+/** Returns Infinity if the poll says too little, because a member has not responded or is short of CPU. */
+export function leadAfter(
+  { wanted, dialled, askedAtMs, pendingQuery }: Gather,
+  { slowdown }: Deps["agreement"],
+): number {
+  const { view, collected, heardMs } = pendingQuery;
+  // An agent that is alone may be about to find a swarm.
+  const hasAskedAll = view.size > 1 && count(wanted) === view.size - 1;
+  const haveAllResponded = isWithin(wanted, collected.heard) && isEmpty(dialled);
+  if (!hasAskedAll || !haveAllResponded || slowdown.isActive) return Number.POSITIVE_INFINITY;
+  return QUICK_START.minLeadMs + QUICK_START.roundTrips * Math.ceil(heardMs - askedAtMs);
+}
