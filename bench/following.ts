@@ -3,13 +3,13 @@
 // Before and between them, the processes do all their work but skip their idle time (skip-idle.c), which needs `cc`.
 
 import { execFileSync, spawn } from "node:child_process";
-import { openSync, readdirSync, readFileSync, readSync, writeFileSync, writeSync } from "node:fs";
+import { openSync, readdirSync, readSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
 import { call, fetchRuns, fetchSummary } from "../node/client/client.ts";
 import type { Summary } from "../node/core/summary-type.ts";
-import { install, installedCommand } from "./installed.ts";
+import { install, installedCommand, PASS_VARIABLES } from "./installed.ts";
 import { getItem } from "./peers/k6-sources.ts";
 import { childrenOf, readIf } from "./peers/measure.ts";
 import { write } from "./peers/scripts.ts";
@@ -69,15 +69,11 @@ class SkippingClock {
 }
 
 export async function run(): Promise<boolean> {
-  // A sandbox inherits only the variables that are listed there.
-  const folder = install((root) => {
-    const file = join(root, "node/engine/sandbox/restrictions.ts");
-    writeFileSync(file, readFileSync(file, "utf8").replace("`MALLOC_", "`LD_PRELOAD SKIP_IDLE_FILE MALLOC_"));
-  });
+  const folder = install();
   const clock = new SkippingClock(folder);
   const target = await Target.start(null);
   const agents = new AgentProcesses(installedCommand().at(-1));
-  const env = { ...process.env, ...clock.env, XDG_CACHE_HOME: folder };
+  const env = { ...process.env, ...clock.env, NODE_OPTIONS: PASS_VARIABLES, XDG_CACHE_HOME: folder };
   try {
     const { apiUrl } = await startSwarm(agents, env);
     const source = `${getItem("named")}export const options = ${JSON.stringify({ scenarios: { one: SCENARIO } })};\n`;

@@ -9,6 +9,9 @@ import { join } from "node:path";
 const ROOT = join(import.meta.dirname, "..");
 const PARTS = ["package.json", "node", "proto", "sim", "examples"];
 
+/** With this value of NODE_OPTIONS, an agent's sandboxes have the same changed time as the agent. */
+export const PASS_VARIABLES = `--import=${new URL("pass-variables.mjs", import.meta.url).href}`;
+
 let home: string | undefined;
 
 /** Copies the package below `folder`, with a link to the checkout's dependencies, and returns its launcher. */

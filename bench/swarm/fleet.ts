@@ -4,7 +4,7 @@
 import { type ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newOperator } from "../../node/wire/permit.ts";
@@ -12,7 +12,7 @@ import { AgentProcess, API_PORT } from "../../test/chaos/agent-process.ts";
 import { sameTime } from "../../test/support/dilation.ts";
 import type { Host, Netns } from "../../test/support/netns.ts";
 import { forwardPort } from "../../test/support/nftables.ts";
-import { install, installedCommand } from "../installed.ts";
+import { install, installedCommand, PASS_VARIABLES } from "../installed.ts";
 
 const POLL_MS = 500;
 const FORMING_MS = 180_000;
@@ -29,10 +29,7 @@ export class Fleet {
 
   /** The key and the agents' logs are written to `folder`. */
   constructor(net: Netns, folder: string, perProcess: number, runsScripts: boolean) {
-    install((root) => {
-      if (perProcess > 1) allowSeveralCommands(root);
-      if (runsScripts) slowDownSandboxes(root);
-    });
+    install(perProcess > 1 ? allowSeveralAgents : undefined);
     if (runsScripts) {
       const { pem, operator } = newOperator();
       const keyFile = join(folder, "operator.key");
@@ -41,6 +38,7 @@ export class Fleet {
         "LOADSWARM_ALLOW_SCRIPTS=true",
         `LOADSWARM_OPERATORS=${operator}`,
         `LOADSWARM_OPERATOR_KEY=${keyFile}`,
+        `NODE_OPTIONS=${PASS_VARIABLES}`,
       ];
     }
     this.perProcess = perProcess;
@@ -106,20 +104,8 @@ export class Fleet {
   }
 }
 
-/** Lets the sandboxes of an installed copy inherit the variables of faketime. */
-function slowDownSandboxes(root: string): void {
-  const file = join(root, "node", "engine", "sandbox", "restrictions.ts");
-  const [code, one] = [readFileSync(file, "utf8"), " UV_THREADPOOL_SIZE"];
-  if (!code.includes(one)) throw new Error(`the sandbox no longer inherits${one}`);
-  writeFileSync(file, code.replace(one, [one, ...Object.keys(sameTime())].join(" ")));
-}
-
-/** Changes the entry point of an installed copy, so that it runs commands that are joined by `--and` side by side. */
-function allowSeveralCommands(root: string): void {
-  const file = join(root, "node", "main.ts");
-  const [code, one] = [readFileSync(file, "utf8"), "await cli(process.argv.slice(2), processIo())"];
-  if (!code.includes(one)) throw new Error(`node/main.ts no longer has the expression ${one}`);
-  const commands = 'process.argv.slice(2).join("\\0").split("\\0--and\\0")';
-  const several = `await Promise.race(${commands}.map((command) => cli(command.split("\\0"), processIo())))`;
-  writeFileSync(file, code.replace(one, several));
+/** Gives an installed copy the entry point that runs several agents. */
+function allowSeveralAgents(root: string): void {
+  cpSync(join(import.meta.dirname, "several-agents.ts"), join(root, "bench", "swarm", "several-agents.ts"));
+  writeFileSync(join(root, "node", "main.ts"), 'import "../bench/swarm/several-agents.ts";');
 }
