@@ -11,7 +11,7 @@ function begin(steps) {
   const told = [];
   const step = (name) => async () => steps[name]?.();
   const preparations = new Preparations({
-    store: { claim() {}, settle() {}, release() {} },
+    store: { claim() {}, settle() {}, release() {}, inMemory: () => ({}) },
     files: { sizeRefusalOf: () => steps.size ?? null, fetch: step("files") },
     engine: { prepareRun: step("load threads"), release() {} },
     setupResults: { fetch: step("setup's result"), release() {} },
@@ -65,7 +65,11 @@ it("an agent refuses a script that it may not run and files that are too large o
 it("an agent neither fetches nor executes a peer's code in the run of its own script", async (t) => {
   const [pass, fetched, executed] = [manualTime(t), [], []];
   const preparations = new Preparations({
-    store: { claim() {}, settle() {}, get: (sha256) => sha256 },
+    store: {
+      claim() {},
+      settle() {},
+      inMemory: (files) => Object.fromEntries(Object.entries(files).map(([name, file]) => [name, file.sha256])),
+    },
     files: { sizeRefusalOf: () => null, fetch: async (files) => fetched.push(...files.map(({ sha256 }) => sha256)) },
     engine: { prepareRun: async (_run, _plan, { files }) => executed.push(files) },
     setupResults: { async fetch() {} },
