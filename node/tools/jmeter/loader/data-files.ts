@@ -105,6 +105,8 @@ export interface ClassPath {
   readonly jars: readonly string[];
   /** The entries that depend on a variable or a function, whose value only JMeter knows. */
   readonly unresolved: readonly string[];
+  /** The hidden files of the folders, and the jars of their subfolders. */
+  readonly skipped: readonly string[];
 }
 
 /** Replaces each `${__P(name,default)}` whose value is known. */
@@ -140,21 +142,17 @@ export function classPathIn(
     entries: hasResources ? [...new Set(entries)] : [],
     jars,
     unresolved: written.filter((entry) => entry.includes("${")),
+    skipped: [...new Set(entries)].filter(isFolder).flatMap(skippedIn),
   };
 }
 
 const isJar = (path: string): boolean => path.endsWith(".jar");
 const isFolder = (path: string): boolean => statsOf(path)?.isDirectory() ?? false;
 
-/** Lists the hidden files in an entry of the class path that a test may read as resources, such as .env. */
-export function hiddenIn(entry: string): string[] {
-  const names = isFolder(entry) ? readdirSync(entry).filter((name) => /^\.(?!git|DS_Store)/.test(name)) : [];
-  return names.map((name) => join(entry, name)).filter(isFile);
-}
-
-/** Lists the jars in the subfolders of an entry of the class path. JMeter does not load them, but a script may. */
-export function deeperJarsIn(entry: string): string[] {
-  return isFolder(entry) ? globSync("*/**/*.jar", { cwd: entry }).map((name) => join(entry, name)) : [];
+/** A test may read a hidden file such as .env as a resource, and a script may load a jar that JMeter does not. */
+function skippedIn(folder: string): string[] {
+  const hidden = readdirSync(folder).filter((name) => /^\.(?!git|DS_Store)/.test(name));
+  return [...hidden, ...globSync("*/**/*.jar", { cwd: folder })].map((name) => join(folder, name)).filter(isFile);
 }
 
 /** Yields the classes and resources below an entry of the class path. Hidden files, such as .git and .env, stay behind. */

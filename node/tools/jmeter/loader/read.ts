@@ -19,8 +19,6 @@ import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
 import {
   classPathIn,
-  deeperJarsIn,
-  hiddenIn,
   isScript,
   pathProperties,
   resourcesIn,
@@ -149,7 +147,7 @@ export const read: Reader = async (input, context) => {
 };
 
 function classPathArgs({ classPath, folders }: Project): string[] {
-  const entries = classPath.map((entry) => relative(folders.cwd, entry).replaceAll(sep, "/") || ".");
+  const entries = classPath.entries.map((entry) => relative(folders.cwd, entry).replaceAll(sep, "/") || ".");
   return entries.length === 0 ? [] : [CLASS_PATH + entries.join(";")];
 }
 
@@ -229,8 +227,7 @@ async function projectOf(file: string, context: Context) {
     isDivided,
     local,
     jars,
-    classPath: classPath.entries,
-    unresolvedClassPath: classPath.unresolved,
+    classPath,
   };
 }
 
@@ -275,7 +272,7 @@ function filesOf(project: Project, { warn }: Context) {
       folders,
     ),
     ...(isRemote ? named.flatMap(({ files }) => files) : []),
-    ...(isRemote ? project.classPath.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)]) : []),
+    ...(isRemote ? project.classPath.entries.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)]) : []),
   ];
   const all = [
     ...project.fragments,
@@ -306,10 +303,9 @@ function filesOf(project: Project, { warn }: Context) {
 
 /** Names what the class path has and the agents do not get. */
 function warnOfClassPath(project: Project, sent: ReadonlyMap<string, string>, warn: Context["warn"]): void {
-  const { classPath, unresolvedClassPath, local } = project;
-  const files = classPath.flatMap((entry) => [...hiddenIn(entry), ...deeperJarsIn(entry)]);
-  const left = files.filter((path) => !sent.has(path) && !isInside(local.home, path));
-  const names = [...unresolvedClassPath, ...left.map((path) => relative(local.cwd, path))];
+  const { classPath, local } = project;
+  const left = classPath.skipped.filter((path) => !sent.has(path) && !isInside(local.home, path));
+  const names = [...classPath.unresolved, ...left.map((path) => relative(local.cwd, path))];
   if (names.length === 0) return;
   const listed = firstNames(names, MAX_NAMED);
   warn(`these parts of the class path stay behind: ${listed}; send those that the plan needs with --include`);

@@ -10,7 +10,6 @@ import {
   classPathIn,
   filesInTexts,
   filesOfElements,
-  hiddenIn,
   resourcesIn,
 } from "../../../../node/tools/jmeter/loader/data-files.ts";
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
@@ -194,11 +193,11 @@ describe("the files of a plan", () => {
 
 it("a folder of the class path has its own jars, and the classes and resources below it", () => {
   const names = ["cp/a.jar", "cp/old/b.jar", "cp/shop/A.class", "cp/shop.properties", "cp/.git/x", "only/c.jar"];
-  const [a, , ofClass, resource, , c] = names.map((name) => write(name));
+  const [a, b, ofClass, resource, , c] = names.map((name) => write(name));
   const found = (name, value) => classPathIn([], new Map([[name, value]]), cwd);
   const entries = ["cp", "only"].map((name) => join(cwd, name));
-  assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c], unresolved: [] });
-  assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a], unresolved: [] });
+  assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c], unresolved: [], skipped: [b] });
+  assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a], unresolved: [], skipped: [] });
   const ofPlan = {
     properties: [["TestPlan.user_define_classpath", "${__P(lib,none)}/a.jar,${__P(b,only)},${own}/d.jar"]],
   };
@@ -206,8 +205,9 @@ it("a folder of the class path has its own jars, and the classes and resources b
     entries: [],
     jars: [a, c],
     unresolved: ["${own}/d.jar"],
+    skipped: [],
   });
   assert.deepEqual([...resourcesIn(entries[0])].sort(), [resource, ofClass]);
-  const [hidden] = ["cp/.env", "cp/.gitignore"].map((name) => write(name));
-  assert.deepEqual([...entries, a].flatMap(hiddenIn), [hidden]);
+  const [hidden, deep] = ["only/.env", "only/old/e.jar", "only/.gitignore"].map((name) => write(name));
+  assert.deepEqual(found("user.classpath", "only").skipped, [hidden, deep]);
 });
