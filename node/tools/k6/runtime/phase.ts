@@ -116,6 +116,7 @@ function fitted(json: string | null): string | null {
 
 function contentOf(name: string, content: unknown): string | Uint8Array {
   if (typeof content === "string") return content;
+  if (typeof content === "symbol") return content.description ?? "";
   if (content instanceof ArrayBuffer) return new Uint8Array(content);
   if (content instanceof Uint8Array || content instanceof Uint8ClampedArray) return new Uint8Array(content);
   throw new Error(`handleSummary() must give a string or an ArrayBuffer for "${name}". Use JSON.stringify() for data.`);
