@@ -34,8 +34,16 @@ export function trustSystem(): void {
   const tls = process.getBuiltinModule("node:tls");
   // Skip this call on Linux, where it takes 90 ms to parse hundreds of certificates that Node already has.
   const ofKeychain = HAS_KEYCHAIN ? tls.getCACertificates("system") : [];
-  const found = [...ownCertificates(), ...ofKeychain];
-  if (found.length === 0) return;
+  trust([...ownCertificates(), ...ofKeychain]);
+}
+
+const trustedLists = new WeakSet<readonly string[]>();
+
+/** Adds authorities to those that every later TLS context of the calling thread trusts, unless it has a `ca`. */
+export function trust(found: readonly string[]): void {
+  if (found.length === 0 || trustedLists.has(found)) return;
+  trustedLists.add(found);
+  const tls = process.getBuiltinModule("node:tls");
   const known = tls.getCACertificates("default");
   const added = without(found, known).filter(isReadable);
   if (added.length > 0) tls.setDefaultCACertificates([...known, ...added]);

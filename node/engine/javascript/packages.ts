@@ -5,10 +5,12 @@ import type { HeapInfo } from "node:v8";
 import { orElse } from "../../common/or-else.ts";
 import { MAX_ORIGINS, PACKAGE_SOCKETS, SHARED_PACKAGES, UNCOUNTED_WRITES } from "../../metrics/series/series.ts";
 import type { Refusal } from "../../net/guard.ts";
-import { destinationRulesOf } from "../../net/network.ts";
+import { authoritiesOf, destinationRulesOf } from "../../net/network.ts";
 import { preloadTls } from "../../net/socket.ts";
+import { trust, trustSystem } from "../../net/system-trust.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Recorder } from "../recording/recorder.ts";
+import type { RunResources } from "../resources.ts";
 import type { Gate } from "../session/gate.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { TargetList } from "../session/targets.ts";
@@ -51,6 +53,7 @@ export interface PackageScope {
     readonly gate: Gate;
     readonly targets: TargetList;
     readonly arena: { readonly series: Recorder };
+    readonly resources?: RunResources;
   };
   recordRefusal(origin: string, refusal: Refusal): unknown;
 }
@@ -167,6 +170,13 @@ export class Packages implements Owner, SocketSite, CopySource {
     this.network ??= destinationRulesOf(scope.plan);
     this.connections.activate(scope.context.gate);
     this.#connectionsOfLoadedOnce?.activate(scope.context.gate);
+  }
+
+  /** Lets packages trust the authorities that requests trust. Parsing them takes time, so it waits for the first use of TLS. */
+  trustAuthorities(): void {
+    trustSystem();
+    const resources = this.#scope?.context.resources;
+    trust((resources && authoritiesOf(resources)) ?? []);
   }
 
   sender(): RequestSender | null {
@@ -287,7 +297,10 @@ export class Packages implements Owner, SocketSite, CopySource {
 }
 
 function patchThread(): void {
-  hookSockets(() => latest!.caller());
+  hookSockets(
+    () => latest!.caller(),
+    () => latest!.trustAuthorities(),
+  );
   observeHttpClients();
   routeRealGlobals(thread);
   process.on("uncaughtException", onUncaughtException);

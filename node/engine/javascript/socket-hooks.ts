@@ -6,6 +6,7 @@ import { errorMonitor } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { isIP, type LookupFunction, Server, Socket } from "node:net";
 import { type Duplex, PassThrough } from "node:stream";
+import tls from "node:tls";
 import { hidden } from "../../net/hidden-fields.ts";
 import { type Address, authorityOf } from "../../net/hosts.ts";
 import { OF_DRIVER } from "../../net/socket.ts";
@@ -18,8 +19,17 @@ const CONNECTED = 2;
 
 type Method<This> = (this: This, ...args: unknown[]) => unknown;
 
-/** Permanently patches this thread's sockets. `caller` returns words for the package whose code is running. */
-export function hookSockets(caller: () => string): void {
+/**
+ * Permanently patches this thread's sockets. `caller` returns words for the package whose code is running, and `onTls` is
+ * called before a package makes a TLS context.
+ */
+export function hookSockets(caller: () => string, onTls: () => void): void {
+  wrap<object>(tls, "createSecureContext", (create) => {
+    return function (...args) {
+      onTls();
+      return create.apply(this, args);
+    };
+  });
   hookStreams();
   hookHttp2();
   hookDatagrams();

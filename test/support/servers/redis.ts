@@ -52,7 +52,9 @@ export class Redis extends BrokerProcess {
   }
 
   #tlsOn(port: number): string[] {
-    return [`tls-port ${port}`, `tls-cert-file ${this.certificate}`, `tls-key-file ${this.key}`, "tls-auth-clients no"];
+    const files = { cert: this.certificate, key: this.key, "ca-cert": this.certificate };
+    const settings = Object.entries(files).map(([kind, path]) => `tls-${kind}-file ${path}`);
+    return [`tls-port ${port}`, "tls-auth-clients no", ...settings];
   }
 
   /** Runs a command with Redis's own client and returns the reply. */

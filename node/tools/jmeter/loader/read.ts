@@ -17,13 +17,7 @@ import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts"
 import { flagsIn, withFolders } from "../runtime/java.ts";
 import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
-import {
-  classPathIn,
-  isScript,
-  pathProperties,
-  resourcesIn,
-  withProperties,
-} from "./data-files.ts";
+import { classPathIn, isScript, pathProperties, resourcesIn, withProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { withJars } from "./plug-ins.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
@@ -272,7 +266,9 @@ function filesOf(project: Project, { warn }: Context) {
       folders,
     ),
     ...(isRemote ? named.flatMap(({ files }) => files) : []),
-    ...(isRemote ? project.classPath.entries.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)]) : []),
+    ...(isRemote
+      ? project.classPath.entries.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)])
+      : []),
   ];
   const all = [
     ...project.fragments,
