@@ -70,7 +70,7 @@ export function flowCommand(root: string, work: Work, target: Target, pin: Pin):
   const trust = row === null ? [] : [`SSL_CERT_FILE=${target.authority}`];
   const installed = ["env", `XDG_CACHE_HOME=${cwd}`, ...trust, process.execPath, installInto(cwd, root)];
   const command: TimedCommand = (seconds) => {
-    const scenario = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s` };
+    const scenario = { executor: "constant-vus", vus: row?.vus ?? CONNECTIONS, duration: `${seconds}s` };
     const plan = { name: "baseline", target: url, scenarios: { one: { ...scenario, flow } } };
     const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario }, ...row?.options })};`;
     const source =

@@ -74,7 +74,9 @@ export function k6Script(task: Task, connections: number, source: string): strin
   }
   const vus = workload === "open" ? { preAllocatedVUs: connections, maxVUs: connections } : {};
   // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.
-  const scenarios = { one: { ...executorOf(task, connections), ...vus, gracefulStop: "0s" } };
+  const scenarios = {
+    one: { ...executorOf(task, siteRowOf(workload)?.vus ?? connections), ...vus, gracefulStop: "0s" },
+  };
   const rest = workload === "bare" ? { discardResponseBodies: true } : { thresholds: { checks: ["rate==1"] } };
   return `${source}export const options = ${JSON.stringify({ scenarios, ...rest, ...siteRowOf(workload)?.options })};\n`;
 }

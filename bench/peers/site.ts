@@ -8,13 +8,15 @@ import { CHANGING, LIST_ITEMS, moviesOf, NONCE } from "./bodies.ts";
 
 export interface SiteRow {
   readonly title: string;
-  /** The port `site` offers HTTP/2, and `siteHttp1` does not. `plain` has no TLS and no gzip either. */
-  readonly port: "site" | "siteHttp1" | "plain";
+  /** The ports of the site offer HTTP/2, except for `siteHttp1`. `plain` has no TLS and no gzip either. */
+  readonly port: "site" | "siteHttp1" | "siteP384" | "siteRsa" | "plain";
   /** Our goal, as a multiple of k6's requests per CPU-second. */
   readonly goal: number;
   /** The body of the function that makes an iteration's requests. It returns whether the responses were right. */
   readonly code: string;
   readonly options?: object;
+  /** The number of VUs, if it is not that of the other rows. */
+  readonly vus?: number;
 }
 
 const ITEMS = 170;
@@ -61,6 +63,7 @@ export const SITE_ROWS = {
   },
   "site-https": { title: "A small JSON body over HTTP/1.1", port: "siteHttp1", goal: 3, code: SMALL },
   "site-http2": { title: "A small JSON body", port: "site", goal: 3, code: SMALL },
+  "site-many-vus": { title: "A small JSON body with 1,000 VUs", port: "site", goal: 2, code: SMALL, vus: 1000 },
   "site-batch": { title: "A batch of six", port: "site", goal: 3, code: `return ${BATCH}[5].status === 200;` },
   "site-gzip-json": {
     title: "The length of a JSON list of 30 kB that repeats",
@@ -130,6 +133,20 @@ export const SITE_ROWS = {
     title: "A new connection for each request",
     port: "site",
     goal: 0.6,
+    code: SMALL,
+    options: NEW_CONNECTIONS,
+  },
+  "site-handshake-p384": {
+    title: "That with a P-384 intermediate",
+    port: "siteP384",
+    goal: 1.1,
+    code: SMALL,
+    options: NEW_CONNECTIONS,
+  },
+  "site-handshake-rsa": {
+    title: "That with an RSA chain",
+    port: "siteRsa",
+    goal: 0.9,
     code: SMALL,
     options: NEW_CONNECTIONS,
   },

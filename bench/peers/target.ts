@@ -23,13 +23,25 @@ export interface Urls {
   readonly h2: string;
   readonly site: string;
   readonly siteHttp1: string;
+  /** These serve the site with an intermediate certificate. */
+  readonly siteP384: string;
+  readonly siteRsa: string;
 }
 
-type Ports = [plain: number, logged: number, tls: number, h2: number, site: number, siteHttp1: number];
+type Ports = [
+  plain: number,
+  logged: number,
+  tls: number,
+  h2: number,
+  site: number,
+  siteHttp1: number,
+  siteP384: number,
+  siteRsa: number,
+];
 
 export class Target {
   readonly urls: Urls;
-  /** This is the path of the CA certificate that signed the certificate of the TLS ports. */
+  /** This is the path of the CA certificates that are behind those of the TLS ports. */
   readonly authority: string;
   readonly folder: string;
   readonly #process: ChildProcess;
@@ -45,8 +57,8 @@ export class Target {
     if (BINARY === undefined) throw new Error("nginx is not installed: bench/peers/install.sh nginx");
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
     makeCertificates(folder);
-    const ports = (await Array.fromAsync({ length: 6 }, () => freePort())) as Ports;
-    const [plain, logged, tls, h2, site, siteHttp1] = ports;
+    const ports = (await Array.fromAsync({ length: 8 }, () => freePort())) as Ports;
+    const [plain, logged, tls, h2, site, siteHttp1, siteP384, siteRsa] = ports;
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ports));
     const [command, ...args] = pinned(pin, [
       BINARY,
@@ -69,6 +81,8 @@ export class Target {
       h2: at("https", h2),
       site: at("https", site),
       siteHttp1: at("https", siteHttp1),
+      siteP384: at("https", siteP384),
+      siteRsa: at("https", siteRsa),
     };
     const target = new Target(folder, urls, child);
     await target.#waitUntilReady();
@@ -114,9 +128,12 @@ export class Target {
 }
 
 /** Returns nginx's configuration. The access log is unbuffered, so a request appears in it at once. */
-function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1]: Ports): string {
+function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1, siteP384, siteRsa]: Ports): string {
   const response = `default_type application/json; return 200 '${MOVIE}';`;
-  const secured = `ssl_certificate ${folder}/server.pem; ssl_certificate_key ${folder}/server.key;`;
+  const securedBy = (name: string): string =>
+    `ssl_certificate ${folder}/${name}.pem; ssl_certificate_key ${folder}/${name}.key;`;
+  const secured = securedBy("server");
+  const ofSite = writeSite(folder, `http://127.0.0.1:${plain}`);
   return `
     worker_processes 1;
     pid ${folder}/nginx.pid;
@@ -154,41 +171,39 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1]
       server {
         listen 127.0.0.1:${site} ssl http2 backlog=4096;
         listen 127.0.0.1:${siteHttp1} ssl backlog=4096;
-        ${secured} ${writeSite(folder, `http://127.0.0.1:${plain}`)}
+        ${secured} ${ofSite}
       }
+      server { listen 127.0.0.1:${siteP384} ssl http2 backlog=4096; ${securedBy("server-p384")} ${ofSite} }
+      server { listen 127.0.0.1:${siteRsa} ssl http2 backlog=4096; ${securedBy("server-rsa")} ${ofSite} }
     }`;
 }
 
-/** Creates a throwaway CA and uses it to sign a certificate for 127.0.0.1. */
+/** The options with which `openssl req` makes each kind of key. */
+const KEYS = {
+  p256: "-newkey ec -pkeyopt ec_paramgen_curve:P-256",
+  p384: "-newkey ec -pkeyopt ec_paramgen_curve:P-384 -sha384",
+  rsa: "-newkey rsa:2048",
+};
+
+/** Creates throwaway CAs, and three certificates for 127.0.0.1. Two come with an intermediate, as those of real sites do. */
 function makeCertificates(folder: string): void {
-  const openssl = (...args: string[]) =>
-    execFileSync("openssl", args, { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
-  const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
-  openssl(
-    "req",
-    "-x509",
-    ...key,
-    "-keyout",
-    "authority.key",
-    "-out",
-    "authority.pem",
-    "-days",
-    "2",
-    "-subj",
-    "/CN=bench",
-  );
-  openssl("req", ...key, "-keyout", "server.key", "-out", "server.csr", "-subj", "/CN=127.0.0.1");
-  writeFileSync(join(folder, "names"), "subjectAltName=IP:127.0.0.1,DNS:localhost\n");
-  const signed = [
-    "-CA",
-    "authority.pem",
-    "-CAkey",
-    "authority.key",
-    "-CAcreateserial",
-    "-days",
-    "2",
-    "-extfile",
-    "names",
-  ];
-  openssl("x509", "-req", "-in", "server.csr", ...signed, "-out", "server.pem");
+  const issue = (name: string, key: keyof typeof KEYS, by: string | null, extensions: readonly string[]): string => {
+    const args = [
+      `req -x509 -config /dev/null ${KEYS[key]} -nodes -keyout ${name}.key -out ${name}.pem -days 2 -subj /CN=${name}`,
+      ...(by === null ? [] : [`-CA ${by}.pem -CAkey ${by}.key`]),
+      ...extensions.map((extension) => `-addext ${extension}`),
+    ];
+    execFileSync("openssl", args.join(" ").split(" "), { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
+    return readFileSync(join(folder, `${name}.pem`), "utf8");
+  };
+  const ofAuthority = ["basicConstraints=critical,CA:TRUE"];
+  const ofServer = ["subjectAltName=IP:127.0.0.1,DNS:localhost"];
+  const roots = (["p256", "p384", "rsa"] as const).map((key) => issue(`root-${key}`, key, null, ofAuthority));
+  writeFileSync(join(folder, "authority.pem"), roots.join(""));
+  issue("server", "p256", "root-p256", ofServer);
+  for (const key of ["p384", "rsa"] as const) {
+    const intermediate = issue(`intermediate-${key}`, key, `root-${key}`, ofAuthority);
+    const own = issue(`server-${key}`, key === "rsa" ? "rsa" : "p256", `intermediate-${key}`, ofServer);
+    writeFileSync(join(folder, `server-${key}.pem`), own + intermediate);
+  }
 }
