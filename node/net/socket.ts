@@ -23,6 +23,7 @@ import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
 import { joinWrites } from "./joined-writes.ts";
 import type { Network } from "./network.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
+import { certificateIn, sessionOf } from "./session-certificate.ts";
 import { trustSystem } from "./system-trust.ts";
 import { tlsOfferOf } from "./tls-offer.ts";
 
@@ -290,7 +291,7 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
  */
 function leafCertificate(socket: TLSSocket, endpoint: Endpoint): PeerCertificate {
   const known = certificates.get(endpoint);
-  if (known?.raw !== undefined && socket.getPeerX509Certificate()?.raw.equals(known.raw) === true) return known;
+  if (known?.raw !== undefined && certificateIn(sessionOf(socket))?.equals(known.raw) === true) return known;
   const certificate = TLSSocket.prototype.getPeerCertificate.call(socket, false);
   certificates.set(endpoint, certificate);
   return certificate;

@@ -2,48 +2,16 @@
 // Process: its own, because it replaces the trusted authorities.
 
 import assert from "node:assert/strict";
-import { generateKeyPairSync, sign, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { createServer as createPlainServer } from "node:http";
 import { createSecureServer } from "node:http2";
 import { connect } from "node:net";
 import { it } from "node:test";
 import { setDefaultCACertificates } from "node:tls";
+import { issued } from "../../../support/certificates.ts";
 import { load } from "./support.ts";
 
-const hex = (text) => Buffer.from(text, "hex");
-function der(tag, ...parts) {
-  const body = Buffer.concat(parts.map((part) => Buffer.from(part)));
-  const { length } = body;
-  const size = length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length & 255];
-  return Buffer.concat([Buffer.from([tag, ...size]), body]);
-}
-const sequence = (...parts) => der(0x30, ...parts);
-const extension = (id, ...parts) => sequence(der(6, hex(id)), der(4, sequence(...parts)));
-const nameOf = (name) => sequence(der(0x31, sequence(der(6, hex("550403")), der(12, name))));
-const ED25519 = hex("300506032b6570");
-
-/** The certificate named "server" is for 127.0.0.1 and localhost, and any other is an authority's. */
-function issue(name, by, url) {
-  const { publicKey, privateKey: key } = generateKeyPairSync("ed25519");
-  const extensions = [
-    name === "server"
-      ? extension("551d11", der(0x87, [127, 0, 0, 1]), der(0x82, "localhost"))
-      : extension("551d13", hex("0101ff")),
-    ...(url ? [extension("2b06010505070101", sequence(der(6, hex("2b06010505073002")), der(0x86, url)))] : []),
-  ];
-  const body = sequence(
-    hex("a003020102020101"),
-    ED25519,
-    nameOf(by?.name ?? name),
-    sequence(der(0x17, "200101000000Z"), der(0x18, "29990101000000Z")),
-    nameOf(name),
-    publicKey.export({ type: "spki", format: "der" }),
-    der(0xa3, sequence(...extensions)),
-  );
-  const raw = sequence(body, ED25519, der(3, [0], sign(null, body, by?.key ?? key)));
-  return { name, key, raw, pem: new X509Certificate(raw).toString() };
-}
+const issue = (name, by, url) => issued(name, { by, url, isServer: name === "server" });
 
 const root = issue("root");
 setDefaultCACertificates([root.pem]);
