@@ -12,6 +12,8 @@ export interface RequestCookie {
   readonly replace: boolean;
 }
 
+const NOT_IN_VALUE = /[^\x20-\x7e]|[";\\]/g;
+
 const stores = new WeakMap<object, CookieJar>();
 
 /** Implements `http.CookieJar`. The cookies are kept in `stores`, so that a script cannot access them directly. */
@@ -64,13 +66,22 @@ export function cookiesOf(vu: Vu, jar: unknown): Cookies {
   };
 }
 
-/** Stores `set-cookie` values. Unlike a browser, k6 accepts secure cookies without TLS and drops nameless cookies. */
+/** Stores `set-cookie` values in the form in which k6 sends them. Unlike a browser, k6 accepts secure cookies without TLS. */
 export function keep(jar: CookieJar, url: URL, values: readonly string[]): void {
   const secure = url.protocol === "https:" ? url : new URL(`https://${url.host}${url.pathname}`);
-  jar.store(
-    secure,
-    values.filter((value) => nameOf(value) !== null),
-  );
+  for (const text of values) {
+    const cookie = receivedOf(text);
+    if (cookie !== null) jar.store(secure, [pairOf(cookie.name, cookie.value) + cookie.rest]);
+  }
+}
+
+/** Splits a `set-cookie` value. As in k6, a cookie is dropped if it has no name, or a character that it cannot hold. */
+function receivedOf(text: string): { name: string; value: string; rest: string } | null {
+  const semicolon = text.indexOf(";");
+  const pair = semicolon < 0 ? text : text.slice(0, semicolon);
+  const name = nameOf(pair);
+  const value = unquoted(pair.slice(pair.indexOf("=") + 1).trimEnd());
+  return name === null || value.search(NOT_IN_VALUE) >= 0 ? null : { name, value, rest: text.slice(pair.length) };
 }
 
 /** Builds the `cookie` header from the request's `own` cookies, followed by the jar's `stored` cookies. */
@@ -103,15 +114,16 @@ const NO_EXPIRY = -6795364578871;
 
 export function responseCookiesOf(values: readonly string[]): Record<string, object[]> {
   const cookies = new Map<string, object[]>();
-  for (const [pair = "", ...rest] of values.map((value) => value.split(";"))) {
-    const name = nameOf(pair);
-    if (name === null) continue;
+  for (const received of values.map(receivedOf)) {
+    if (received === null) continue;
+    const { name, value } = received;
+    const rest = received.rest.split(";");
     const attributes = new Map(rest.map((each) => [each.split("=", 1)[0]!.trim().toLowerCase(), valueOf(each)]));
     const maxAge = /^-?\d+$/.test(attributes.get("max-age") ?? "") ? Number(attributes.get("max-age")) : null;
     const expires = Date.parse(attributes.get("expires") ?? "");
     const cookie = {
       name,
-      value: valueOf(pair),
+      value,
       domain: attributes.get("domain") ?? "",
       path: attributes.get("path") ?? "",
       http_only: attributes.has("httponly"),
@@ -132,13 +144,14 @@ function nameOf(pair: string): string | null {
 }
 
 function valueOf(pair: string): string {
-  const value = pair.includes("=") ? pair.slice(pair.indexOf("=") + 1).trim() : "";
-  return /^"(.*)"$/.exec(value)?.[1] ?? value;
+  return pair.includes("=") ? unquoted(pair.slice(pair.indexOf("=") + 1).trim()) : "";
 }
+
+const unquoted = (value: string): string => /^"(.*)"$/.exec(value)?.[1] ?? value;
 
 /** As in k6, characters that a cookie cannot hold are dropped, and a value with a space or a comma is quoted. */
 function pairOf(name: string, value: string): string {
-  const valid = value.replace(/[^\x20-\x7e]|[";\\]/g, "");
+  const valid = value.replace(NOT_IN_VALUE, "");
   return `${name.replace(/[\r\n]/g, "-")}=${/[ ,]/.test(valid) ? `"${valid}"` : valid}`;
 }
 

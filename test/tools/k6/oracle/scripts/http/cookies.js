@@ -22,6 +22,13 @@ export default function () {
   http.get(`${BASE}/header`, { headers: { Cookie: "raw=1" } });
   set("id=; Path=/; Expires=Thu, 01 Jan 1970 00:00:00 GMT");
   http.get(`${BASE}/deep`);
+  const odd = set("a=x\\y", 'b="q"', "c=a b", "d=a,b", 'e={"a":1}', "f=a\tb", "g= h", 'i=""', 'j="').cookies;
+  http.get(`${BASE}/odd`);
+  report({
+    odd: Object.keys(odd)
+      .sort()
+      .map((key) => [key, odd[key][0].value]),
+  });
   const { name, value, path, http_only, secure, max_age, domain } = cookies.id[0];
   report({ names: Object.keys(cookies).sort(), id: [name, value, path, http_only, secure, max_age, domain] });
 }
