@@ -23,13 +23,12 @@ const USE =
 /** Matches the check for an undefined global that the compiler inserts before each use of `__ENV`. */
 const GUARD = /\("__ENV" in [^()]*\("__ENV"\)\)\./g;
 
-/** Matches `{ env } = process` and `{ env } from "node:process"`. */
-const ENV_OF_PROCESS = /\{[^{}]{0,200}\benv\b[^{}]{0,200}\}\s*(?:=|from)[^;\n]{0,100}\bprocess\b/;
-
-/** Rewrites Node's ways to reach the variables as `__ENV`, for `usesOf`. */
+/** Rewrites Node's and Artillery's ways to reach the variables as `__ENV`, for `usesOf`. */
 export function inTermsOfK6(code: string): string {
-  const text = code.replace(/\bprocess(?:\??\.env\b|\[["'`]env["'`]\])/g, "__ENV");
-  return ENV_OF_PROCESS.test(code) ? `${text};__ENV;` : text;
+  const text = code.replace(/\bprocess(?:\??\.env\b|\[["'`]env["'`]\])|\$env\b|\$processEnvironment\b/g, "__ENV");
+  // Code that passes `process` on, or imports it, can reach its `env` under any name.
+  const isIndirect = /\bprocess\b(?!\??\.\w| \w)/.test(text) && /\benv\b/.test(text);
+  return isIndirect ? `${text};__ENV;` : text;
 }
 
 export function usesOf(compiled: string): VisibleUses {

@@ -69,7 +69,8 @@ export class WatchedEnv {
 
   #addWordsOf(text: string): void {
     const { system, isShared } = this.#watch;
-    const words = new Set(text.match(/\w+/g));
+    // In "first\nSECOND", the letter of the escape is no part of the word.
+    const words = new Set(`${text} ${text.replace(/\\[nrt]/g, " ")}`.match(/\w+/g));
     const prefixes = [...new Set(text.match(PREFIX))];
     for (const name of Object.keys(system)) {
       // A shell sets `_` to the path of the command, and code has that word for other reasons.

@@ -25,6 +25,7 @@ const IN_ITERATION = [
   "const { tenant, ...rest } = ENV; use(tenant, rest.SHOP_URL);",
   'use(Object.keys(ENV).filter((name) => name.startsWith("SHOP_") || /^tenant$/.test(name)));',
   "const all = ENV; use(all.SHOP_URL, all.tenant);",
+  'use("tenant\\nSHOP_URL".split("\\n").map((name) => ENV[name]));',
 ];
 const AT_INIT = [
   "use({ ...JSON.parse(READ), ...ENV });",
@@ -68,9 +69,22 @@ for (const [name, filesOf] of Object.entries({ "k6.js": ofK6, "test.yml": ofArti
       assert.deepEqual(await sentWith(name, filesOf("", "use({ SHOP_URL: ENV.tenant })")), { tenant: "blue" }));
   });
 
-for (const head of ["const { env } = process", 'const { env } = require("node:process")', 'const env = process["env"]'])
+for (const head of [
+  "const { env } = process",
+  'const { env } = require("node:process")',
+  'const env = process["env"]',
+  'const own = require("process"); const env = own.env',
+])
   it(`a processor gets them after ${head}`, async () =>
     assert.deepEqual(await sentWith("test.yml", ofArtillery(head, "use(env.SHOP_URL, env.tenant)")), WANTED));
+
+it("a processor gets those that the test's file names, and those of a copy of $env", async () => {
+  const files = {
+    "test.yml": YAML.replace("config: {", "config: { variables: { name: SHOP_URL },"),
+    "p.js": "exports.run = async ({ vars }) => console.log(vars.$env[vars.name], { ...vars.$env }.tenant);",
+  };
+  assert.deepEqual(await sentWith("test.yml", files), WANTED);
+});
 
 it("a script that agents publish gets no variable of their machines for a word", async () =>
   assert.deepEqual(await sentWith("k6.js", ofK6("use({ PATH: 1, tenant: 2, ...ENV })", ""), {}, "agent"), {

@@ -14,6 +14,8 @@ export interface InitInput {
   readonly processor: CompiledProcessor;
   /** The text of the user's own modules. */
   readonly code: string;
+  /** The text of the test's file, whose words the code can use as names of variables. */
+  readonly file?: string;
   readonly system: Variables;
   /** True if agents load the test. */
   readonly isShared?: boolean;
@@ -36,11 +38,11 @@ export interface InitOutput {
 export const LISTING = "\0";
 
 export async function job(
-  { processor: compiled, code, system, isShared = false, usesFakeData, isTest }: InitInput,
+  { processor: compiled, code, file = "", system, isShared = false, usesFakeData, isTest }: InitInput,
   host: JobHost<LogLine>,
 ): Promise<InitOutput> {
   const { isComputed } = usesOf(inTermsOfK6(code));
-  const watched = new WatchedEnv({ listed: {}, system, code, isComputed, isShared });
+  const watched = new WatchedEnv({ listed: {}, system, code: `${code} ${file}`, isComputed, isShared });
   using log = limitedLog({}, host.emit);
   const files = {
     read(path: string): Uint8Array | null {

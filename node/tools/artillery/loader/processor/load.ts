@@ -85,7 +85,7 @@ export async function loadWithProcessor(
   const tls = tlsWithFiles(config, script.file, files, configAt);
   throwRefusals(script, at.notes);
   const usesFakeData = "fake-data" in mapOf(config["plugins"]);
-  const input = { system, usesFakeData, isShared: context.origin === "agent" };
+  const input = { system, usesFakeData, isShared: context.origin === "agent", file: JSON.stringify(script.values) };
   const { compiled, init } = await inspect(entry, folder, input, files, context);
   survey.checkFunctions(init.functions, entry && basename(entry));
   const code = [...compiled.sources.values()].join("\n");
@@ -291,7 +291,7 @@ function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: stri
 
 /** Returns the environment variables that `text` refers to by name. Only those are sent to the agents. */
 function variablesIn(text: string): ReadonlySet<string> {
-  return usesOf(inTermsOfK6(text).replace(/\$env\b|\$processEnvironment\b/g, "__ENV")).names;
+  return usesOf(inTermsOfK6(text)).names;
 }
 
 function thresholdsFor(
