@@ -54,7 +54,7 @@ class Compiled:
             if self._fits(package):
                 self.found[package] = package
             elif package.is_from_index:
-                self.found[package] = self._wheels.get(package.name, f"=={package.version}")
+                self.found[package] = self._wheels.get(package.name, f"=={package.version}", package.installer)
             else:
                 # A package of that name on an index may be a stranger's.
                 raise NoWheelError(f"is no wheel for {self._platform.title}, and was not installed from an index")
@@ -87,7 +87,7 @@ class Compiled:
                     # A requirement by URL could lead to source code, or past the user's index.
                     if "@" in specifier:
                         raise NoWheelError("is required by a URL")
-                    waiting.append(self._wheels.get(name, specifier))
+                    waiting.append(self._wheels.get(name, specifier, package.installer))
                     added[name] = waiting[-1], None
                 except NoWheelError as error:
                     added[name] = Package("", name.replace("-", "_")), f"is required by {parent.name} and {error}"

@@ -129,8 +129,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     suitable = {each for each in others if accepts(each.python, theirs[PYTHON])}
     compiled = None
     if platform:
-        prefers_uv = any(each.installer == "uv" for each in in_environment | locust)
-        compiled = Compiled(platform, Wheels(platform, job["cache"], prefers_uv))
+        compiled = Compiled(platform, Wheels(platform, job["cache"]))
         candidates = {each for each in ((wanted | in_environment) & suitable) - fixed if each.is_compiled}
         candidates = {each for each in candidates if each.name not in reserved and not each.modules & reserved_modules}
         compiled.find(candidates, imported, job["maxCompiledBytes"])

@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
-from functools import cached_property
+from functools import lru_cache
 from pathlib import Path
 
 from .installation import Installation, Package
@@ -20,7 +20,7 @@ from .platforms import Platform
 
 #: A wheel that no run has used for this long is removed from the cache.
 KEPT_SECONDS = 30 * 86_400
-#: An index that is silent for this long counts as unreachable. pip's own settings would wait for minutes.
+#: An index that is silent for this long counts as unreachable. The tools' own settings would wait for minutes.
 SILENCE_SECONDS = 15
 #: One wheel may take this long, which allows for 100 MB on a slow line.
 DOWNLOAD_SECONDS = 600
@@ -32,6 +32,7 @@ class NoWheelError(Exception):
     """Its text says why a package cannot travel, and follows the package's name."""
 
 
+@lru_cache
 def _has_pip(python: str) -> bool:
     with suppress(OSError):
         return subprocess.run([python, "-m", "pip", "--version"], capture_output=True).returncode == 0
@@ -46,22 +47,21 @@ def _platform_for_uv(platform: Platform) -> str:
 
 
 class Wheels:
-    def __init__(self, platform: Platform, cache: str, prefers_uv: bool) -> None:
-        self._platform, self._prefers_uv = platform, prefers_uv
+    def __init__(self, platform: Platform, cache: str) -> None:
+        self._platform = platform
         self._cache = Path(cache)
         for entry in self._cache.glob("*/*"):
             with suppress(OSError):
                 if entry.stat().st_mtime < time.time() - KEPT_SECONDS:
                     (shutil.rmtree if entry.is_dir() else os.remove)(entry)
 
-    @cached_property
-    def _installer(self) -> tuple[str, list[str]]:
-        """Returns the name and the command of the tool that made the environment, since that knows the user's index."""
+    def _tool(self, installer: str) -> tuple[str, list[str]]:
+        """Returns the name and the command of a tool. The package's `installer` comes first, as it knows the index."""
         uv = shutil.which("uv") or shutil.which("uv", path=os.path.dirname(sys.executable))
         version = self._platform.markers["python_full_version"]
         common = ["install", "--no-deps", "--only-binary=:all:", f"--python-version={version}"]
         of_uv = [f"--python={sys.executable}", f"--python-platform={_platform_for_uv(self._platform)}"]
-        if uv and self._prefers_uv:
+        if uv and installer == "uv":
             return "uv", [uv, "pip", *common, *of_uv]
         others = filter(None, [getattr(sys, "_base_executable", None), shutil.which("python3")])
         python = sys.executable if importlib.util.find_spec("pip") else next(filter(_has_pip, others), None)
@@ -73,14 +73,14 @@ class Wheels:
             return "uv", [uv, "pip", *common, *of_uv]
         raise NoWheelError(f"needs a wheel for {self._platform.title}, and this machine has neither pip nor uv")
 
-    def get(self, name: str, specifier: str) -> Package:
+    def get(self, name: str, specifier: str, installer: str) -> Package:
         """Returns the package that a requirement names. Raises NoWheelError."""
         # A specifier may have characters that a file's name cannot have.
         entry = f"{name}-{hashlib.sha256(specifier.encode()).hexdigest()[:12]}"
         folder = self._cache / self._platform.best_tag / entry
         try:
             if not folder.is_dir():
-                self._download(name + specifier, folder)
+                self._download(name + specifier, folder, installer)
             os.utime(folder)
         except OSError as error:
             raise NoWheelError(f"needs a wheel, which cannot be stored in {self._cache}: {error.strerror}") from None
@@ -88,8 +88,8 @@ class Wheels:
             return package
         raise NoWheelError(f"has a damaged wheel, so remove {folder}")
 
-    def _download(self, requirement: str, folder: Path) -> None:
-        tool, command = self._installer
+    def _download(self, requirement: str, folder: Path, installer: str) -> None:
+        tool, command = self._tool(installer)
         # One write keeps the lines of several threads apart.
         sys.stdout.write(f"Getting {re.sub('==', ' ', requirement)} for {self._platform.title} with {tool}\n")
         folder.parent.mkdir(parents=True, exist_ok=True)
@@ -97,6 +97,7 @@ class Wheels:
         log = folder.with_suffix(".log")
         # These only concern installing into an environment, which is not done here.
         env = {**os.environ, "PIP_REQUIRE_VIRTUALENV": "0", "PIP_PREFIX": "", "PIP_ROOT": ""}
+        env = {"UV_HTTP_TIMEOUT": str(SILENCE_SECONDS), "UV_HTTP_RETRIES": "1", **env}
         with tempfile.TemporaryDirectory(dir=folder.parent) as temporary:
             target = os.path.join(temporary, "wheel")
             with open(os.open(log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as output:
@@ -115,5 +116,6 @@ class Wheels:
                     with suppress(OSError):
                         os.rename(target, folder)
         if not folder.is_dir():
-            raise NoWheelError(f"has no wheel for {self._platform.title}, or {tool} cannot reach its index (see {log})")
+            problem = f"has no wheel for {self._platform.title}, or {tool} cannot reach its index"
+            raise NoWheelError(f"{problem} (see the logs in {log.parent})")
         log.unlink(missing_ok=True)
