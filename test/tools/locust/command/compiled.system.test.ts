@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
+import { machine } from "node:os";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
@@ -41,8 +42,14 @@ const cwd = folderWith({
   "word.py": fileWith("import quick", '"/" + quick.word()'),
   "driver.py": fileWith("import quick", `"/" + quick.word() + "/" + __import__("dri" + "ver").__name__`),
   "crash.py": fileWith("import quick", "quick.crash()"),
+  "builds.py": fileWith("import cv2, psycopg, psycopg2", '"/" + "/".join([cv2.BUILD, psycopg.BUILD, psycopg2.BUILD])'),
   "lacking.py": fileWith("import older", '"/"'),
 });
+
+function install(python, wheels, folder, ...names) {
+  const flags = ["-q", "--no-index", "-f", wheels, "-t", folder];
+  execFileSync(python, ["-m", "pip", "install", ...flags, ...names], { stdio: "pipe" });
+}
 
 describe("agents without the user's compiled packages", { skip: LOCUST_1.skip || LOCUST_2.skip }, () => {
   const processes = new AgentProcesses();
@@ -52,12 +59,8 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
   before(async () => {
     buildWheels(LOCUST_1.python, wheels, [QUICK, { name: "older" }]);
     buildWheels(LOCUST_2.python, wheels, [QUICK, { name: "newer" }, { name: "driver" }]);
-    const install = (python, folder, ...names) =>
-      execFileSync(python, ["-m", "pip", "install", "-q", "--no-index", "-f", wheels, "-t", folder, ...names], {
-        stdio: "pipe",
-      });
-    install(LOCUST_1.python, `${old}/site-packages`, "quick");
-    install(LOCUST_2.python, `${current}/site-packages`, "quick", "driver");
+    install(LOCUST_1.python, wheels, `${old}/site-packages`, "quick");
+    install(LOCUST_2.python, wheels, `${current}/site-packages`, "quick", "driver");
     index = await startIndex(wheels);
     first = await startAgentIn(processes, { name: "first" });
     await startAgentIn(processes, { name: "second", join: [first.listen] });
@@ -112,6 +115,26 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     const { code, received, output } = await run("word.py", { python, XDG_CACHE_HOME: folder, ...env });
     assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
     assert.match(output, /Getting quick 1\.0 .* with uv/);
+  });
+
+  it("get the build of a package that needs no libraries of the system", async () => {
+    const folder = folderWith({});
+    const build = (word) => `BUILD = "${word}"\n`;
+    const code = `${build("system")}try: from psycopg_binary import BUILD\nexcept ImportError: pass\n`;
+    const own = [
+      { name: "opencv_python", module: "cv2", code: build("system") },
+      { name: "psycopg", code, tag: "py3-none-any" },
+      { name: "psycopg2", code: build("system"), tag: `py3-none-linux_${machine()}` },
+    ];
+    buildWheels(LOCUST_2.python, folder, own);
+    install(LOCUST_2.python, folder, `${folder}/site-packages`, ...own.map(({ name }) => name));
+    buildWheels(LOCUST_2.python, wheels, [
+      { name: "opencv_python_headless", module: "cv2", code: build("headless") },
+      { name: "psycopg_binary", code: build("binary") },
+      { name: "psycopg2_binary", module: "psycopg2", code: build("binary") },
+    ]);
+    const result = await run("builds.py", { python: virtualPythonIn(folder) });
+    assert.deepEqual([result.code, result.received], [0, twice("/headless/binary/binary")], result.output);
   });
 
   it("get no load for a package without a wheel, or if the index cannot be reached", async () => {

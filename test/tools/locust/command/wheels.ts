@@ -14,10 +14,11 @@ for job in json.loads(sys.argv[2]):
     name, abi = job["name"], "cp%d%d" % sys.version_info[:2]
     tag = job.get("tag") or f"{abi}-{abi}-manylinux_2_17_{platform.machine()}"
     info, files = f"{name}-1.0.dist-info", dict(job.get("files", {}))
-    files[f"{name}/__init__.py"] = job.get("code", "")
+    module = job.get("module", name)
+    files[f"{module}/__init__.py"] = job.get("code", "")
     if not tag.endswith("-any"):
-        files[f"{name}/__init__.py"] = "from . import _speedups\\n" + job.get("code", "")
-        files[f"{name}/{os.path.basename(_speedups.__file__)}"] = open(_speedups.__file__, "rb").read()
+        files[f"{module}/__init__.py"] = "from . import _speedups\\n" + job.get("code", "")
+        files[f"{module}/{os.path.basename(_speedups.__file__)}"] = open(_speedups.__file__, "rb").read()
     files[f"{info}/METADATA"] = f"Metadata-Version: 2.1\\nName: {name}\\nVersion: 1.0\\n" + job.get("fields", "")
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\\nRoot-Is-Purelib: false\\nTag: {tag}\\n"
     files[f"{info}/RECORD"] = "".join(f"{each},,\\n" for each in [*files, f"{info}/RECORD"])
@@ -44,7 +45,9 @@ export async function startIndex(folder) {
     requested.push(name);
     const files = readdirSync(folder);
     if (files.includes(name)) return response.end(readFileSync(join(folder, name)));
-    const links = files.filter((file) => file.startsWith(`${name}-`)).map((file) => `<a href="${file}">${file}</a>`);
+    const links = files
+      .filter((file) => file.startsWith(`${name.replaceAll("-", "_")}-`))
+      .map((file) => `<a href="${file}">${file}</a>`);
     response.writeHead(200, { "content-type": "text/html" }).end(`<!DOCTYPE html>${links.join("")}`);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");

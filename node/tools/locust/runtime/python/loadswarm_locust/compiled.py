@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Container, Iterable
 
 from .installation import Package
@@ -15,6 +16,14 @@ from .wheels import NoWheelError, Wheels
 MAX_UNIMPORTED_BYTES = 256 * 2**20
 #: This many wheels are downloaded at once.
 DOWNLOADS = 4
+#: These packages need libraries of the system, such as libpq or those of a display, which the agents lack. Their makers
+#: publish the same modules under another name in a wheel that needs none.
+_SELF_CONTAINED = {
+    "opencv-contrib-python": "opencv-contrib-python-headless",
+    "opencv-python": "opencv-python-headless",
+    "psycopg-c": "psycopg-binary",
+    "psycopg2": "psycopg2-binary",
+}
 
 
 def _size_of(package: Package) -> int:
@@ -51,7 +60,9 @@ class Compiled:
 
     def _find_one(self, package: Package) -> None:
         try:
-            if self._fits(package):
+            if package.name in _SELF_CONTAINED and (other := self._of_release(_SELF_CONTAINED[package.name], package)):
+                self.found[package] = other
+            elif self._fits(package):
                 self.found[package] = package
             elif package.is_from_index:
                 self.found[package] = self._wheels.get(package.name, f"=={package.version}", package.installer)
@@ -60,6 +71,12 @@ class Compiled:
                 raise NoWheelError(f"is no wheel for {self._platform.title}, and was not installed from an index")
         except NoWheelError as error:
             self.reasons[package] = str(error)
+
+    def _of_release(self, name: str, package: Package) -> Package | None:
+        """Gets the wheel `name` that was released together with `package`, if the index has it."""
+        with suppress(NoWheelError):
+            return self._wheels.get(name, f"=={package.version}", package.installer) if package.is_from_index else None
+        return None
 
     def _fits(self, package: Package) -> bool:
         # Conda's builds use libraries that lie outside the package.
@@ -78,6 +95,10 @@ class Compiled:
         """Gets what `package` requires only on the agents' platform. A package that was not got has a reason."""
         here = {each.name for each in package.requirements("", own_markers())}
         added: dict[str, tuple[Package, str | None]] = {}
+        # Without one of these, psycopg looks for the system's libpq.
+        if package.name == "psycopg" and not any(name in known for name in ("psycopg-binary", "psycopg-c")):
+            if binary := self._of_release("psycopg-binary", package):
+                added[binary.name] = binary, None
         waiting = [self.found.get(package, package)]
         for parent in waiting:
             for name, _, specifier in parent.requirements("", self._platform.markers):
