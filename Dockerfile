@@ -6,6 +6,8 @@
 
 ARG NODE=26-slim
 ARG DEBIAN=trixie-slim
+# An image such as python:3.11 gives the target locust that Python, and a compiler for packages without a wheel.
+ARG BASE=debian:${DEBIAN}
 # The Groovy of JMeter 5.6 fails on recent versions of Java.
 ARG JAVA=17-jdk
 
@@ -22,7 +24,7 @@ COPY . .
 RUN node k8s/image/assemble.ts /app
 
 # All images add the program last, so that a change to it rebuilds no other layer.
-FROM debian:${DEBIAN} AS base
+FROM ${BASE} AS base
 # Node links to libatomic, which the base image lacks.
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
   && groupadd --gid 65532 loadswarm \

@@ -1,7 +1,7 @@
 // Explains why a test did not run as it does on the user's machine, and says what to add to the command.
 
 import { printable } from "../../common/printable.ts";
-import { BUILD_PYTHON_IMAGE } from "../../common/python-image.ts";
+import { pythonImageCommand } from "../../common/python-image.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { firstNames } from "../format.ts";
 import { isHeldUpByTarget } from "./happened.ts";
@@ -49,7 +49,7 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
   },
   import(names) {
     const brief = `the agents cannot import ${listed(names)}`;
-    const hint = `install it in a virtual environment and import it in the locustfile, and it is sent to them; if it is compiled and has no wheel, build an image with it: ${BUILD_PYTHON_IMAGE}`;
+    const hint = `install it in a virtual environment and import it in the locustfile, and it is sent to them; if it is compiled and has no wheel, build an image with it: ${pythonImageCommand()}`;
     return { brief, text: `the agents cannot import ${printable(names.join(", "))}, which your Python has; ${hint}` };
   },
   "shared file": (names) => ({

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { cacheFolder } from "../../../common/cache.mjs";
 import { LoadswarmError } from "../../../common/errors.ts";
-import { BUILD_PYTHON_IMAGE } from "../../../common/python-image.ts";
+import { pythonImageCommand } from "../../../common/python-image.ts";
 import { archiveOf } from "../../../engine/child/archive.ts";
 import type { Installed, Variables } from "../../../engine/programs/program.ts";
 import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
@@ -36,7 +36,6 @@ const SPARE_FILES = 2;
 const DESCRIPTION_BYTES = 8 * 2 ** 20;
 /** packages.py lists the version of an agent's Python under this name. */
 const PYTHON = "(python)";
-const IMAGE_HINT = `Give the agents an image with them: ${BUILD_PYTHON_IMAGE}`;
 
 /** A package of the user's Python that the agents lack, or have in another version. */
 export interface Package {
@@ -73,6 +72,8 @@ interface Comparison {
   readonly packages: readonly Package[];
   /** Python runs these files when it starts, and they belong to no package. */
   readonly looseFiles: readonly string[];
+  /** The user's version of Python, such as 3.11. */
+  readonly python: string;
 }
 
 export interface UserPython extends Pick<Inspection, "imports"> {
@@ -98,7 +99,7 @@ export async function withPackages(
   warn: (text: string) => void,
 ): Promise<LoadedPlan> {
   const cache = PYTHON_PLATFORM in ofAgents ? join(cacheFolder(), "wheels") : null;
-  const { packages, looseFiles } = await runPythonJob<Comparison>({
+  const { packages, looseFiles, python } = await runPythonJob<Comparison>({
     python: imports.python,
     module: "packages",
     cwd: ".",
@@ -107,7 +108,9 @@ export async function withPackages(
     onOutput: (line, stream) => stream === "stdout" && line.startsWith("Getting ") && note?.(line),
     timeoutMs: TIMEOUT_MS,
   });
-  checkLacking(packages, ofAgents[PYTHON]!, warn);
+  const locust = packages.find(({ name }) => name === "locust")?.version;
+  const imageHint = `Give the agents an image with them: ${pythonImageCommand(python, locust)}`;
+  checkLacking(packages, ofAgents[PYTHON]!, imageHint, warn);
   const able = packages.filter(({ state }) => state === "sent");
   // Only its archive tells how large a compiled package is on its way.
   const archives = new Map<Package, Uint8Array>();
@@ -115,7 +118,7 @@ export async function withPackages(
   const isWhole = excessOf(loaded, able, archives, maxBytes) === null;
   const sent = isWhole ? able : able.filter(({ isImported }) => isImported);
   const excess = excessOf(loaded, sent, archives, maxBytes);
-  if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, IMAGE_HINT);
+  if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, imageHint);
   const unsent = packages.filter((each) => !sent.includes(each));
   const unsentFiles = [...looseFiles, ...sent.flatMap(dataOf)];
   for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, unsentFiles, ofAgents)])
@@ -138,24 +141,33 @@ function folderOf({ tags, actsAtStart }: Package): string {
 }
 
 /** Refuses a test that has imported a package that cannot travel. Another one may run without it, so it gets a warning. */
-function checkLacking(packages: readonly Package[], python: string, warn: (text: string) => void): void {
+function checkLacking(
+  packages: readonly Package[],
+  python: string,
+  imageHint: string,
+  warn: (text: string) => void,
+): void {
   const lacking = packages.filter(
     ({ state, isOfTest }) => isOfTest && (state === "compiled" || state === "unsuitable"),
   );
   if (lacking.length === 0) return;
   const compiled = lacking.filter(({ state, reason }) => state === "compiled" && reason === null).map(titleOf);
   const none = "the agents lack compiled packages, which travel neither in a Job nor to a swarm with agents of 0.9";
+  const explained = lacking.filter(({ reason }) => reason !== null);
+  const reasons = Map.groupBy(explained, ({ reason }) => reason);
   const problems = [
     ...(compiled.length > 0 ? [`${none}: ${compiled.join(", ")}`] : []),
-    ...lacking
-      .filter(({ reason }) => reason !== null)
-      .map((each) => `the agents lack ${titleOf(each)}, which ${each.reason}`),
+    ...reasons.entries().map(([reason, group]) => {
+      const which = group.length > 1 ? "each of which" : "which";
+      return `the agents lack ${group.map(titleOf).join(", ")}, ${which} ${reason}`;
+    }),
     ...lacking
       .filter(({ state }) => state === "unsuitable")
       .map((each) => `${titleOf(each)} needs Python ${each.python}, and the agents have Python ${python}`),
   ].join("; ");
-  if (lacking.some(({ isLoaded }) => isLoaded)) throw new LoadswarmError("PLAN_INVALID", problems, IMAGE_HINT);
-  warn(`${problems}; the run ends if a task imports one. ${IMAGE_HINT}`);
+  const hint = reasons.size > 0 ? `A later version may have a wheel. ${imageHint}` : imageHint;
+  if (lacking.some(({ isLoaded }) => isLoaded)) throw new LoadswarmError("PLAN_INVALID", problems, hint);
+  warn(`${problems}; the run ends if a task imports one. ${hint}`);
 }
 
 function ownVersionsText(unsent: readonly Package[], ofAgents: Installed): string | null {

@@ -147,7 +147,9 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
       assert.deepEqual([code, received], [104, []], output);
       assert.match(
         output,
-        RegExp(`${name} 1.0, which has no wheel for Python .* cannot reach its index.*docker buildx`),
+        RegExp(
+          `${name} 1.0, which has no wheel for Python .* cannot reach its index.*BASE=python:3.8 .*LOCUST=locust==1`,
+        ),
       );
     }
   });

@@ -100,8 +100,8 @@ describe("a locustfile with packages", LOCUST_2, () => {
       inTask: "import speedy",
     });
     await assert.rejects(sentTo(), {
-      message: /lack core 1\.0, which is no wheel for .* from an index; the agents lack speedy 1\.0, /,
-      hint: /requirements\.txt/,
+      message: /lack core 1\.0, speedy 1\.0, each of which is no wheel for .* from an index$/,
+      hint: /BASE=python:3\.\d+ --build-arg REQUIREMENTS=.*requirements\.txt/,
     });
     await assert.rejects(sentTo({ [PYTHON_PLATFORM]: undefined }), /agents of 0\.9: core 1\.0, speedy 1\.0$/);
     const { names, warnings } = await sentTo({ models: "0.5", core: "0.5" });

@@ -210,7 +210,8 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
         for package, state in states.items()
     ]
     own_folders = [root for root in job["path"] if shared is not None and root not in shared]
-    return {"packages": described, "looseFiles": here.loose_start_files(own_folders)}
+    python = "{}.{}".format(*sys.version_info)
+    return {"packages": described, "looseFiles": here.loose_start_files(own_folders), "python": python}
 
 
 def main(job: dict[str, Any]) -> None:
