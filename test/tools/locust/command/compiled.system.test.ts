@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { globSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { machine } from "node:os";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
@@ -43,6 +43,7 @@ const cwd = folderWith({
   "driver.py": fileWith("import quick", `"/" + quick.word() + "/" + __import__("dri" + "ver").__name__`),
   "crash.py": fileWith("import quick", "quick.crash()"),
   "builds.py": fileWith("import cv2, psycopg, psycopg2", '"/" + "/".join([cv2.BUILD, psycopg.BUILD, psycopg2.BUILD])'),
+  "unloadable.py": fileWith("import linked", '"/"'),
   "lacking.py": fileWith("import older", '"/"'),
 });
 
@@ -58,7 +59,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
   let index, first;
   before(async () => {
     buildWheels(LOCUST_1.python, wheels, [QUICK, { name: "older" }]);
-    buildWheels(LOCUST_2.python, wheels, [QUICK, { name: "newer" }, { name: "driver" }]);
+    buildWheels(LOCUST_2.python, wheels, [QUICK, { name: "newer" }, { name: "driver" }, { name: "linked" }]);
     install(LOCUST_1.python, wheels, `${old}/site-packages`, "quick");
     install(LOCUST_2.python, wheels, `${current}/site-packages`, "quick", "driver");
     index = await startIndex(wheels);
@@ -152,6 +153,20 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
         ),
       );
     }
+  });
+
+  it("get no load for a package that needs a library which they lack, and name it", async () => {
+    const folder = folderWith({});
+    install(LOCUST_2.python, wheels, `${folder}/site-packages`, "linked");
+    // The module now needs a library that only the user's Python finds.
+    const [module] = globSync(`${folder}/site-packages/linked/*.so`);
+    const libc = readFileSync("/proc/self/maps", "utf8").match(/\S+\/libc\.so\.6/)[0];
+    writeFileSync(module, readFileSync(module, "latin1").replace("libc.so.6", "libx.so.6"), "latin1");
+    symlinkSync(libc, `${folder}/libx.so.6`);
+    const env = { python: virtualPythonIn(folder), LD_LIBRARY_PATH: folder };
+    const { code, received, output } = await run("unloadable.py", env);
+    assert.deepEqual([code, received], [104, []], output);
+    assert.match(output, /libx\.so\.6.*linked 1\.0 does not load on the agents' system/);
   });
 
   it("outlive a package that crashes Python, and name it", async () => {

@@ -29,9 +29,25 @@ def _raise_open_files_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard if hard > 0 else max(soft, WANTED_OPEN_FILES), hard))
 
 
+def _compiled_in(folder: str) -> list[dict[str, Any]]:
+    """Returns the descriptions of the run's compiled packages, which loader/packages.ts writes."""
+    return [json.loads(file.read_bytes()) for file in sorted(Path(folder, ".compiled").glob("*"))]
+
+
+def _unloadable(error: BaseException | None, folder: str) -> str | None:
+    """Names the package with a compiled module that the system could not load, if that has led to `error`."""
+    while error is not None:
+        path = Path(error.path or "") if isinstance(error, ImportError) else Path()
+        if path.suffix == ".so" and Path(folder) in path.parents:
+            top = path.relative_to(folder).parts[0].split(".")[0]
+            return next((each["title"] for each in _compiled_in(folder) if top in each["modules"]), None)
+        error = error.__context__
+    return None
+
+
 def _check_compiled(folder: str) -> None:
-    """Refuses compiled packages that were chosen for another agent. loader/packages.ts writes their descriptions."""
-    packages = [json.loads(file.read_bytes()) for file in sorted(Path(folder, ".compiled").glob("*"))]
+    """Refuses compiled packages that were chosen for another agent."""
+    packages = _compiled_in(folder)
     if not packages:
         return
     platform = own_platform()
@@ -108,7 +124,9 @@ def main(setup: dict[str, Any]) -> None:
     try:
         _run(setup, uses, warnings)
     except LoadError as error:
-        if uses and (paths := [path for path in uses.missed_elsewhere() if repr(path) in error.message]):
+        if setup.get("packages") and (title := _unloadable(error, setup["packages"])):
+            error.message += f"; {title} does not load on the agents' system, so give them an image with what it needs"
+        elif uses and (paths := [path for path in uses.missed_elsewhere() if repr(path) in error.message]):
             error.message += f"; the agents lack {paths[-1]}, so name it by a relative path"
         elif uses and (names := uses.missed()):
             error.message += f"; the agents lack {names[-1]}, so send it with --include if you have it"
