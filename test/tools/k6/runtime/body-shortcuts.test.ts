@@ -319,6 +319,12 @@ describe("the work for a body", () => {
       assert.deepEqual([large.length, new Set(script.logs)], [0, new Set(["2"])]);
     });
 
+  it("is one scan and no outline for a selector that is compared with a primitive value", async (t) => {
+    const outlines = t.mock.method(LazyDocument.prototype, "outline");
+    const counts = await countsOf('return r.json("a.1.id") === 2;', changing(LIST));
+    assert.deepEqual([counts, outlines.mock.callCount()], [{ texts: 0, scans: REQUESTS, pages: 0 }, 0]);
+  });
+
   it("is no scan if the document is needed all the same", async () => {
     const expression = "return r.json().a[1].id > 0 && r.json().a.every(({ id }) => id > 0);";
     assert.deepEqual(await countsOf(expression, changing(LIST)), { texts: REQUESTS, scans: 0, pages: 0 });

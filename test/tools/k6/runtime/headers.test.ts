@@ -21,9 +21,11 @@ it("a response gets the headers that it would get as the first, and an object of
       return Object.entries(responseHeadersOf(list));
     });
     for (const [i, list] of lists.entries()) {
-      const headers = responseHeadersOf(list);
-      assert.deepEqual(Object.entries(headers), asFirst[i]);
-      Object.assign(headers, { Date: "changed by the script", Added: "too" });
+      for (let times = random.pick([1, 1, 12]); times > 0; times--) {
+        const headers = responseHeadersOf(list);
+        assert.deepEqual(Object.entries(headers), asFirst[i]);
+        Object.assign(headers, { Date: "changed by the script", Added: "too" });
+      }
     }
   });
 });
@@ -34,4 +36,13 @@ it("100 responses that differ in one value have their object built twice", (t) =
   const lookups = t.mock.method(Object, "hasOwn").mock;
   for (let i = 0; i < 100; i++) responseHeadersOf(["server", "a", "content-length", String(i)]);
   assert.equal(lookups.callCount(), 2 * 2);
+});
+
+it("a list that keeps coming is not compared with an earlier one", () => {
+  responseHeadersOf(["date", "earlier"]);
+  let reads = 0;
+  const list = new Proxy(["date", "later"], { get: (target, key) => ++reads && target[key] });
+  for (let i = 0; i < 10; i++) responseHeadersOf(list);
+  reads = 0;
+  assert.deepEqual([responseHeadersOf(list), reads], [{ Date: "later" }, 0]);
 });

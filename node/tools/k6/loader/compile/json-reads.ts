@@ -43,6 +43,8 @@ export class JsonReadRewriter {
     const parsed = this.#parsedBy(node);
     if (parsed === null) return;
     const { response, source } = parsed;
+    // A selector is scanned for in any case, and an outline would only add to the cost of a primitive value.
+    if (typeof source === "string" && isComparedWithPrimitive(node)) return;
     const isNamed = isOwnVariable(response);
     // A function that waits for a call has a variable for its result, in which the response can be kept for a moment.
     const isAwaited = source !== false && response.type === "CallExpression" && this.#analysis.calls.get(response);
@@ -164,6 +166,14 @@ function quoted(text: string): string {
 function isOwnVariable(node: AnyNode): node is Identifier {
   if (node.type !== "Identifier" || !node.binding || node.binding.declarations.length === 0) return false;
   return !node.binding.values.some((value) => value?.type.startsWith("Import"));
+}
+
+/** Returns true for `node === "text"` and the like, where the script expects neither an object nor an array. */
+function isComparedWithPrimitive(node: AnyNode): boolean {
+  const { parent } = node;
+  if (parent.type !== "BinaryExpression" || parent.operator !== "===") return false;
+  const other = parent.left === node ? parent.right : parent.left;
+  return other.type === "Literal" && !isNullish(other);
 }
 
 function isNullish(node: AnyNode): boolean {

@@ -4,6 +4,11 @@ import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { bytesAsText } from "./url.ts";
 
 const MAX_CACHED_NAMES = 1000;
+/**
+ * A list that keeps coming usually stays until the target's `date` changes, so it becomes the known one. With a lower value,
+ * a script with a few endpoints would build objects again and again.
+ */
+const REPEATS_TO_REBUILD = 8;
 const NOT_ASCII = /[^\0-\x7f]/;
 const NEEDS_CARE = /[^\0-\x7f]|^\s|\s$/;
 
@@ -70,10 +75,15 @@ let known: readonly string[] = [];
 let knownObject: Record<string, string> | null = null;
 /** True if each of those headers has a property of its own, which is not so if a name is repeated or hidden. */
 let isOneToOne = false;
+let previous: readonly string[] = [];
+let repeats = 0;
 
 /** Responses mostly differ in a few values, and copying an object and setting those is faster than building it. */
 export function responseHeadersOf(received: readonly string[]): Record<string, string> {
-  if (!haveSameNames(received, known)) return builtAnew(received);
+  repeats = received === previous ? repeats + 1 : 0;
+  previous = received;
+  if (received === known) return { ...(knownObject ??= objectOf(known)) };
+  if (repeats === REPEATS_TO_REBUILD || !haveSameNames(received, known)) return builtAnew(received);
   if (!isOneToOne && !areEqual(received, known)) return builtAnew(received);
   const headers = { ...(knownObject ??= objectOf(known)) };
   for (let i = 1; i < received.length; i += 2)
