@@ -1,4 +1,5 @@
 // Runs nginx as the target outside the swarm's network. Its access log records the sender and time of every request.
+// Needs: nginx
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";

@@ -1,5 +1,6 @@
 // Checks the alert rules with `promtool test rules`, and their metrics against the catalogue.
 // Kind: simulated, because it uses no clock.
+// Needs: prometheus
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

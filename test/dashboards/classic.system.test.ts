@@ -1,5 +1,6 @@
 // Evaluates every histogram query with promtool against the classic histograms that an agent would push, and some with
 // VictoriaMetrics.
+// Needs: prometheus
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

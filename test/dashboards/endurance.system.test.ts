@@ -1,5 +1,6 @@
 // Evaluates queries with promtool against synthetic runs, for cases that a short real run does not reach.
 // Kind: simulated, because it uses no clock.
+// Needs: prometheus
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,6 @@
 // Sets the wall clocks of real agents forward and back during a run, and checks the load in nginx's log.
 // Kind: real-time, because it holds guarantees to their times.
+// Needs: faketime
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

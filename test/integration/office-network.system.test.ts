@@ -1,5 +1,6 @@
 // Runs k6 scripts and Artillery files behind proxies and against private authorities, alone and on three agents. The
 // expectations for scripts are what k6 1.2.3 does. The nightly suite also runs them with real k6.
+// Needs: k6
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

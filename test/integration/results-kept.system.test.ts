@@ -1,4 +1,5 @@
 // Tests with real processes that results reach their files, and that a run goes on, when its surroundings fail.
+// Needs: python
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

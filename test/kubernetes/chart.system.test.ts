@@ -1,5 +1,6 @@
 // Tests that the Helm chart renders the same objects as Kustomize by default, and that its values have the documented
 // effect.
+// Needs: kubernetes
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

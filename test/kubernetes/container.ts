@@ -1,5 +1,6 @@
 // Runs a container with runc as a kubelet would from k8s/components/pod/pod.yaml, with the same user, environment,
 // limits, sysctls and mounts. A network namespace stands in for the pod's network.
+// Needs: runc
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -9,7 +9,7 @@ import { twice } from "../chaos/figures.ts";
 import { ROOT } from "../conventions/repository.ts";
 import { VERSION } from "../docs/version.ts";
 import { RELEASED_COMMIT } from "../support/released-version.ts";
-import { REGISTRY } from "./cluster/cluster.ts";
+import { REGISTRY } from "./cluster/address.ts";
 import { setUpCompany } from "./cluster/company.ts";
 import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
 import { bed, group, inCluster, step } from "./cluster/steps.ts";

@@ -1,5 +1,6 @@
 // Tests that every overlay in k8s/ renders valid objects, and that the pods match docs/kubernetes.md. Without kustomize
 // or kubectl the tests are skipped, and in CI they fail.
+// Needs: kubernetes
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -12,7 +13,7 @@ import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import "../../node/tools/table.ts";
 import { VERSION } from "../docs/version.ts";
-import { REGISTRY } from "./cluster/cluster.ts";
+import { REGISTRY } from "./cluster/address.ts";
 import { blockBelow } from "./cluster/manual.ts";
 import {
   type Fields,

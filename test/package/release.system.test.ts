@@ -1,4 +1,5 @@
 // Runs the script of the release workflow, and checks the workflows. install.system.test.ts installs such a package.
+// Needs: kubernetes, actionlint
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -50,7 +51,7 @@ it("builds a package, a chart that renders and a bill of materials", skipWithout
   assert.doesNotMatch(notes, /\]\((?!https:|#)/);
   assert.match(
     notes,
-    /### Not tested\n\n- The system tests .*\n- .*: `cluster-one-test`, .*`others`, .*\n- .*macOS.*\n$/,
+    /### Not tested\n\n- .*system.*: `cluster`\.\n- .*nightly.*: `cluster-one-test`, .*\n- .*macOS.*\n$/,
   );
 });
 
@@ -65,7 +66,7 @@ it("refuses a tag that is not the package's version", skipWithout(helmMissing), 
 
 it("needs only hosted runners for a release, unless another is configured", () => {
   const jobsOf = (name) => parse(read(`.github/workflows/${name}.yml`)).jobs;
-  for (const job of ["release", "test", "nightly"].flatMap((name) => Object.values(jobsOf(name))))
+  for (const job of ["release", "test", "nightly", "groups"].flatMap((name) => Object.values(jobsOf(name))))
     if (job.uses === undefined && job["runs-on"] !== "ubuntu-latest")
       assert.match(job.if, /^vars\.SYSTEM_RUNNER != ''/);
   const required = jobsOf("release").release.if.match(/(?<=needs\.)\w+(?=\.result == 'success')/g);

@@ -1,18 +1,26 @@
-// Decides from its path and its opening comment the suite, the group and the kind of a test file.
+// Decides from its path and its comments the suite, the group and the kind of a test file.
 
-import { existsSync, globSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { globSync, readFileSync } from "node:fs";
+import { needsOf } from "./needs.ts";
 
-/** A system test's group is its folder directly below `test/`, unless it lies in one of these folders. */
-const NAMED_GROUPS = {
-  brokers: ["test/integration/protocols/", "test/protocols/"],
-  browser: ["test/integration/console/"],
-  cluster: ["test/kubernetes/"],
-  packaging: ["test/package/"],
+/**
+ * A system file belongs to the first group that lists one of its needs. The large programs come first, so that each is
+ * installed in few groups.
+ */
+const SYSTEM_GROUPS = {
+  cluster: /^cluster$/,
+  kubernetes: /^(kubernetes|runc)$/,
+  brokers: /^(kafka|nats|rabbitmq)$/,
+  browser: /^chromium$/,
+  jmeter: /^jmeter$/,
+  locust: /^locust$/,
+  k6: /^k6$/,
+  network: /^namespaces$/,
+  servers: /^/,
 };
 
 /** A nightly file belongs to the first group that matches its path. Divide a group before it takes 30 minutes. */
-export const NIGHTLY_GROUPS = {
+const NIGHTLY_GROUPS = {
   "cluster-one-test": /^test\/kubernetes\/one-test/,
   "cluster-installers": /^test\/kubernetes\/installers/,
   cluster: /^test\/kubernetes\//,
@@ -68,27 +76,16 @@ export function testFiles(suite?: Suite): string[] {
   return files.filter((file) => suiteOf(file) === suite || (suite === "nightly" && hasNightlyParts(file)));
 }
 
-export function groupOf(file: string, suite: Suite): string {
-  if (suite === "nightly") return Object.keys(NIGHTLY_GROUPS).find((name) => NIGHTLY_GROUPS[name].test(file));
-  const named = Object.entries(NAMED_GROUPS).find(([, folders]) => folders.some((folder) => file.startsWith(folder)));
-  return named?.[0] ?? file.split(/[/.]/)[1];
+export function groupsOf(suite: Suite): string[] {
+  return { quick: [], system: [...Object.keys(SYSTEM_GROUPS), "node-only"], nightly: Object.keys(NIGHTLY_GROUPS) }[
+    suite
+  ];
 }
 
-/**
- * A test that needs another program is skipped without it, unless the variable `CI` is set. So a test needs only Node if
- * neither it nor the test code that it imports reads that variable. A computed import cannot be followed.
- */
-export function needsOnlyNode(file: string): boolean {
-  const reached = new Set([file]);
-  for (const each of reached) {
-    const source = readFileSync(each, "utf8");
-    if (/\bprocess\.env(\.CI\b|\["CI"\])|\bimport\(`\./.test(source)) return false;
-    for (const [, name] of source.matchAll(/^(?:import|export|\}) (?:.*from )?"(\..*\.ts)";$/gm)) {
-      const path = join(dirname(each), name);
-      if (path.startsWith("test/") && existsSync(path)) reached.add(path);
-    }
-  }
-  return true;
+export function groupOf(file: string, suite: Suite): string {
+  if (suite === "nightly") return groupsOf(suite).find((name) => NIGHTLY_GROUPS[name].test(file));
+  const needs = needsOf([file]);
+  return Object.keys(SYSTEM_GROUPS).find((name) => needs.some((need) => SYSTEM_GROUPS[name].test(need))) ?? "node-only";
 }
 
 /** A file states its kind with a comment such as `// Kind: real-time, because it times a takeover.` */

@@ -6,13 +6,14 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { dirname, relative, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { ROOT } from "../conventions/repository.ts";
 import { PRIVATE_FOLDERS } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
-import { groupOf, type Kind, kindOf, KINDS, needsOnlyNode, needsOwnProcess, suiteOf, testFiles } from "./files.ts";
+import { chosenFiles } from "./choose.ts";
+import { type Kind, kindOf, needsOwnProcess, suiteOf } from "./files.ts";
 import { REPORT_MARK } from "./reporter.ts";
 import { Results } from "./results.ts";
 
@@ -33,8 +34,10 @@ const MIN_COMPILED_FILES = 20;
 const args = process.argv.slice(2);
 const suite = ["system", "nightly"].find((name) => args.includes(`--${name}`)) ?? "quick";
 const options = args.filter((arg) => arg.startsWith("-") && arg !== `--${suite}`);
-const chosen = chosenFiles(args.filter((arg) => !arg.startsWith("-")));
-if (chosen.length === 0) refuse(`The ${suite} suite has no such tests.`);
+const chosen = chosenFiles(
+  suite,
+  args.filter((arg) => !arg.startsWith("-")),
+);
 // The nightly tests of a functional file may judge time, so in that suite such a file runs alone too.
 const byKind = Object.groupBy(chosen, (file) =>
   suite === "nightly" && kindOf(file) === "functional" ? "real-time" : kindOf(file),
@@ -46,32 +49,6 @@ const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve(RO
 if (suite !== "quick") env.JVM_ARGS ??= "-XX:TieredStopAtLevel=1";
 env.NIGHTLY = suite === "nightly" ? "1" : "";
 const results = new Results();
-
-function chosenFiles(names: string[]): string[] {
-  const files = testFiles(suite);
-  return names.length === 0 ? files : [...new Set(names.flatMap((name) => filesNamed(name, files)))].sort();
-}
-
-/** A group, a kind or a folder stands for its files in this suite. A file runs whichever suite it belongs to. */
-function filesNamed(name: string, files: string[]): string[] {
-  if (name === "node-only") return files.filter((file) => needsOnlyNode(file) && kindOf(file) !== "real-time");
-  if (KINDS.includes(name)) return files.filter((file) => kindOf(file) === name);
-  const ofGroup = suite === "quick" ? [] : files.filter((file) => groupOf(file, suite) === name);
-  if (ofGroup.length > 0) return ofGroup;
-  // npm starts a script in the repository's root, and says in this variable where the user was.
-  const path = relative(".", resolve(process.env.INIT_CWD ?? ".", name));
-  if (testFiles().includes(path)) return [path];
-  const inFolder = files.filter((file) => path === "" || file.startsWith(`${path}/`));
-  if (inFolder.length > 0) return inFolder;
-  if (suite === "quick" || name.includes("/")) refuse(`"${name}" is no test file, and no folder with ${suite} tests.`);
-  const groups = new Set(files.map((file) => groupOf(file, suite)));
-  refuse(`There is no group "${name}". The groups are: ${[...groups].sort().join(", ")}.`);
-}
-
-function refuse(message: string): never {
-  console.error(message);
-  process.exit(2);
-}
 
 async function run(kind: Kind): Promise<void> {
   const files = byKind[kind];

@@ -1,18 +1,19 @@
 // Tests the runner on a small tree of test files.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { parse } from "yaml";
 import { CODE_FILES, read } from "../conventions/repository.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { VOID_MARK } from "../support/measure.ts";
-import { groupOf, hasNightlyParts, kindOf, needsOnlyNode, NIGHTLY_GROUPS, testFiles } from "./files.ts";
+import { groupOf, hasNightlyParts, kindOf, testFiles } from "./files.ts";
+import { needsOf, reachedFrom } from "./needs.ts";
 
 const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
+const LIST = fileURLToPath(new URL("list.ts", import.meta.url));
 const TREE = {
   "core/sums.test.ts": `describe("sums", () => { it("adds", () => console.log("noise")); it("later", { skip: "no" }, () => {}); });`,
   "api/bad.test.ts": `it("breaks", () => { fs.appendFileSync("attempts", "x"); throw new Error("on purpose"); });`,
@@ -24,7 +25,7 @@ const TREE = {
   "new/one.system.test.ts": `import { itNightly } from "${new URL("../support/nightly.ts", import.meta.url)}";
     it("is new", () => console.log("${VOID_MARK}it stalled")); itNightly("is long", () => {});`,
   "new/two.nightly.test.ts": `it("is longer", () => {});`,
-  "integration/console/page.system.test.ts": `// Kind: real-time\nit("shows a page", () => {});`,
+  "integration/console/page.system.test.ts": `// Kind: real-time\n// Needs: chromium\nit("shows a page", () => {});`,
   "chaos/kill.system.test.ts": `it("kills", () => {});`,
 };
 
@@ -53,7 +54,7 @@ it("runs each quick test once, and ends with the failures and the counts", () =>
 });
 
 it("runs the system tests of the named groups, and counts their void measurements", () => {
-  const { status, stdout } = run("--system", "new", "browser");
+  const { status, stdout } = run("--system", "test/new", "browser");
   assert.match(stdout, /\n\.\.\n[^]*\n2 passed, 0 failed, 0 skipped\n$/);
   assert.deepEqual([status, stdout.match(/\w+(?=\.system)/g).sort()], [0, ["one", "one", "page"]]);
   assert.match(stdout, /made again: 1\n- test\/new\/one\.system\.test\.ts: it stalled\n/);
@@ -63,14 +64,33 @@ it("runs the nightly files, and the nightly tests of other files", () => {
   assert.match(run("--nightly", "others").stdout, /\n3 passed, 0 failed, 0 skipped\n$/);
 });
 
-it("leaves no nightly test without a job", () => {
-  const groups = Object.keys(NIGHTLY_GROUPS);
-  const { jobs } = parse(read(".github/workflows/nightly.yml"));
-  const listed = Object.values(jobs).flatMap(({ strategy }) => strategy.matrix.group);
-  assert.deepEqual(listed.sort(), [...groups, "benchmark"].sort());
-  assert.deepEqual(new Set(testFiles("nightly").map((file) => groupOf(file, "nightly"))), new Set(groups));
+const list = (...args) => execFileSync(process.execPath, [LIST, ...args], { encoding: "utf8" }).trim();
+
+it("gives each group of system and nightly tests a job, and only the cluster a special runner", () => {
+  for (const suite of ["system", "nightly"]) {
+    const listed = ["hosted", "special"].flatMap((runner) => JSON.parse(list(suite, runner)));
+    assert.deepEqual(new Set(testFiles(suite).map((file) => groupOf(file, suite))), new Set(listed));
+  }
+  const special = testFiles("system").filter((file) => groupOf(file, "system") === "cluster");
+  assert.deepEqual([list("system", "special"), special], ['["cluster"]', ["test/kubernetes/cluster.system.test.ts"]]);
   const helpers = CODE_FILES.filter((file) => file.startsWith("test/") && !file.endsWith(".test.ts"));
   assert.deepEqual(helpers.filter(hasNightlyParts), []);
+});
+
+it("knows what each test needs that can be skipped for a missing program, and how to install that", () => {
+  const isAboutPrograms = (file) => /process\.env(\.CI\b|\["CI"\])(?!.*hasReleasedCommit|.*cgroup)/.test(read(file));
+  const skipping = testFiles().filter((file) => reachedFrom(file).some(isAboutPrograms));
+  assert.deepEqual(
+    skipping.filter((file) => needsOf([file]).length === 0),
+    [],
+  );
+  const known = read(".ci/install").match(/(?<=^ {2}\[)[\w-]+(?=\]=)/gm);
+  assert.deepEqual(["node", ...needsOf(testFiles())].sort(), known.sort());
+});
+
+it("needs neither Kubernetes, Kafka nor Chromium for the tests of one tool", () => {
+  for (const name of ["k6", "locust", "jmeter", "test/tools/locust", "test/tools/jmeter"])
+    assert.doesNotMatch(list("system", "needs", name), /kubernetes|kafka|chromium/, name);
 });
 
 it("runs the named files and folders, and prints the skips but nothing about a test that passed", () => {
@@ -80,15 +100,9 @@ it("runs the named files and folders, and prints the skips but nothing about a t
   assert.deepEqual([status, run("test/cor").status], [0, 2]);
 });
 
-it("gives pull requests the tests of access, ballots and parsers, but none that needs another program", () => {
-  const chosen = (names) => names.filter((name) => needsOnlyNode(`test/${name}.system.test.ts`));
-  const needed = ["api/access/access", "api/operators", "api/same-origin", "core/agreement/consensus/ballots-safety"];
-  needed.push("wire/fuzz", "protocols/http/h1/fuzz", "protocols/http/h2/fuzz");
-  assert.deepEqual(chosen([...needed, "integration/nginx", "kubernetes/cluster", "tools/jmeter/engine"]), needed);
-});
-
 it("refuses an unknown group or kind", () => {
   const { status, stderr } = run("--system", "chaso");
-  assert.deepEqual([status, stderr], [2, 'There is no group "chaso". The groups are: browser, chaos, new.\n']);
+  assert.equal(status, 2);
+  assert.match(stderr, /^There is no group "chaso". The groups are: cluster, .*, node-only\.\n$/);
   assert.throws(() => kindOf("a.test.ts", "// Kind: first"), /not "first"/);
 });

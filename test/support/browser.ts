@@ -1,4 +1,5 @@
 // Starts the Chromium that is on PATH, and checks its pages with axe-core.
+// Needs: chromium
 
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";

@@ -3,6 +3,7 @@
 //
 // The kernel's timers do not slow down. Netns scales TCP's minimum retransmission timeout to match, but a SYN is still
 // retransmitted after one real second.
+// Needs: faketime
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
 // Locates the JMeter that test/support/servers/fetch-jmeter.sh has fetched.
+// Needs: jmeter
 
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";

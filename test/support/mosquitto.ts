@@ -1,4 +1,5 @@
 // Runs a real MQTT broker, and a subscriber that records what the broker receives.
+// Needs: mosquitto
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

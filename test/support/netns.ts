@@ -1,5 +1,6 @@
 // Builds test hosts from network namespaces, each with its own address, around a router that can drop packets. It needs
 // Linux, root, iproute2 and util-linux.
+// Needs: namespaces
 
 import { type ChildProcess, execFileSync, spawn, type SpawnOptions } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -1,4 +1,5 @@
 // Injects partitions and packet loss as nftables rules on the router of a Netns, and forwards ports into its hosts.
+// Needs: namespaces
 
 import { execute, type Host, type Netns } from "./netns.ts";
 

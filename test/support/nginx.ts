@@ -1,4 +1,5 @@
 // Runs nginx as an independent target, whose access log shows what really arrived.
+// Needs: nginx
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

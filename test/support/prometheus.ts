@@ -1,4 +1,5 @@
 // Runs a real Prometheus as a remote write receiver, or with a configuration that scrapes.
+// Needs: prometheus
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

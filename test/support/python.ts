@@ -1,4 +1,5 @@
 // Locates the two Python environments with Locust that `.ci/install` makes.
+// Needs: locust
 
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";

@@ -1,4 +1,5 @@
 // Runs a real Redis server that requires a password and has a plain and a TLS port.
+// Needs: redis
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

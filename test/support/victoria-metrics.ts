@@ -1,4 +1,5 @@
 // Runs a real VictoriaMetrics as a receiver that supports neither native histograms nor remote write 2.0.
+// Needs: victoria-metrics
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,5 +1,6 @@
 // `real.ts PROGRAM SEED` plants the causes of a seed in a run of real agents against nginx, and prints the run and its summary.
 // It needs a network namespace of its own, in which it uses fixed ports and sets firewall rules.
+// Needs: nginx, namespaces
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -2,6 +2,7 @@
 // hide pacing, windows and loss. The variable LOADSWARM chooses another build's main file.
 //
 // A seed chooses the protocol, the sizes, the network, and the generator's computing and pauses.
+// Needs: tcpdump
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
 // Tests that credential plug-ins work as they do for kubectl, with real kubectl, a mock API server and a real agent.
+// Needs: kubernetes, python
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -1,5 +1,6 @@
 // Bounds the system calls of a load thread that sleeps between its requests.
 // Kind: real-time, because a thread that waits for a core has something to correct, and then asks the kernel more.
+// Needs: strace
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";

@@ -3,6 +3,7 @@
 //
 // Each node has its own namespaces, cgroups and kube-proxy. In the nightly suite, kube-router enforces the
 // NetworkPolicies. Nothing is pulled: buildah makes the base images from Debian's packages and the checkout's Node.
+// Needs: cluster, kubernetes, locust, nginx, prometheus
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,10 +18,7 @@ import { netnsMissing } from "../../support/netns.ts";
 import { hasReleasedCommit } from "../../support/released-version.ts";
 import { until } from "../../support/until.ts";
 import { type Fields, PROGRAM_FOLDERS, tool } from "../manifest.ts";
-
-/** The control plane has this address, and so have the registry and all that a test starts with `Cluster.enter`. */
-export const ADDRESS = "10.99.0.1";
-export const REGISTRY = `${ADDRESS}:5000`;
+import { ADDRESS, REGISTRY } from "./address.ts";
 
 const PROGRAMS = `etcd coredns kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm
   ipset containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(

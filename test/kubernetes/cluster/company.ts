@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Hit } from "../../chaos/nginx-log.ts";
-import { ADDRESS } from "./cluster.ts";
+import { ADDRESS } from "./address.ts";
 import { blockBelow } from "./manual.ts";
 import { bed } from "./steps.ts";
 

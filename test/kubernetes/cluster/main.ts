@@ -2,7 +2,8 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { Cluster, clusterMissing, REGISTRY } from "./cluster.ts";
+import { REGISTRY } from "./address.ts";
+import { Cluster, clusterMissing } from "./cluster.ts";
 
 const missing = clusterMissing();
 if (missing !== null) {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { read } from "../../conventions/repository.ts";
-import { REGISTRY } from "./cluster.ts";
+import { REGISTRY } from "./address.ts";
 
 const PAGE = read("docs/kubernetes.md") + read("docs/helm.md");
 

@@ -8,7 +8,8 @@ import type { Summary } from "../../../node/core/summary-type.ts";
 import { twice } from "../../chaos/figures.ts";
 import { type Hit, NginxTarget } from "../../chaos/nginx-log.ts";
 import type { Fields } from "../manifest.ts";
-import { ADDRESS, Cluster, type Result } from "./cluster.ts";
+import { ADDRESS } from "./address.ts";
+import { Cluster, type Result } from "./cluster.ts";
 import { documented, type Replacements } from "./manual.ts";
 
 /** The cluster's DNS resolves this name to the target. */

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { twice } from "../../chaos/figures.ts";
 import { VERSION } from "../../docs/version.ts";
-import { ADDRESS, REGISTRY } from "./cluster.ts";
+import { ADDRESS, REGISTRY } from "./address.ts";
 import { SECURE_TARGET, secureHits } from "./company.ts";
 import { blockBelow, documented } from "./manual.ts";
 import { bed, step } from "./steps.ts";

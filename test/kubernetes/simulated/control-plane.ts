@@ -1,4 +1,5 @@
 // Runs etcd, the API server, the controller manager and the scheduler on loopback. That needs neither root nor cgroups.
+// Needs: kubernetes
 
 import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,5 @@
 // Compares the requests of a converted curl command with those of real curl.
+// Needs: curl
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

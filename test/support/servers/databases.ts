@@ -1,4 +1,5 @@
 // Runs a real PostgreSQL or MariaDB server, with the user of `LOGIN`, a database "shop" and TLS.
+// Needs: databases
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, existsSync, globSync } from "node:fs";

@@ -1,4 +1,5 @@
 // Starts the official gRPC server for Python on loopback. grpc-server.py says what it serves.
+// Needs: grpc
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";

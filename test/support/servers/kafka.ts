@@ -1,4 +1,5 @@
 // Runs a real Kafka broker in KRaft mode, from the jars that fetch-kafka.sh has downloaded.
+// Needs: kafka
 
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -1,4 +1,5 @@
 // Runs a real Mosquitto with listeners for TCP, TLS and WebSocket, and reads what it logs.
+// Needs: mosquitto
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

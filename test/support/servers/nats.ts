@@ -1,4 +1,5 @@
 // Runs a real NATS server with JetStream, a login and optional TLS.
+// Needs: nats
 
 import { existsSync } from "node:fs";
 import { connect } from "@nats-io/transport-node";

@@ -1,4 +1,5 @@
 // Runs a real RabbitMQ node with a plain and a TLS port. Its port mapper and its distribution port are its own too.
+// Needs: rabbitmq
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";

@@ -1,4 +1,5 @@
 // Runs a real Redis server that a test can kill and freeze, with a user, a plain port and a TLS port.
+// Needs: redis
 
 import { execFileSync } from "node:child_process";
 import { freePort } from "../free-port.ts";

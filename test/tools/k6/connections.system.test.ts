@@ -1,4 +1,5 @@
 // Runs one script under real k6 and under loadswarm against real servers, and compares the connections that they saw.
+// Needs: k6, nginx, tls-servers
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

@@ -1,4 +1,5 @@
 // Tests shared, overlapping, refused and kept subscriptions against a real Mosquitto and a second client.
+// Needs: mosquitto
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
 // Compares the built-in HTTP/1.1 client with curl on flawed responses that real servers send.
+// Needs: curl
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

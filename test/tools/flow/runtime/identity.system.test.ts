@@ -1,4 +1,5 @@
 // Checks client certificates from data rows, and source addresses, by what real servers see.
+// Needs: mosquitto
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

@@ -1,4 +1,5 @@
 // Runs generated scripts with real k6 and with loadswarm, and compares what Redis has received and what the scripts got.
+// Needs: k6
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

@@ -1,6 +1,7 @@
 // Runs generated scripts with real k6, in one process and on three agents, and compares what the target receives.
 // The last test takes the swarm apart.
 // Kind: real-time, because its scenarios last a second and must send their load.
+// Needs: k6
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

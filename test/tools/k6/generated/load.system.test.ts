@@ -1,6 +1,7 @@
 // Runs generated scripts against a slow target with real k6, in one process and on three agents, and compares how the VUs
 // are used. During every other four seeds, an agent joins and another leaves.
 // Kind: real-time, because a delay of the target or of k6 decides whether an arrival finds a free VU.
+// Needs: k6
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";

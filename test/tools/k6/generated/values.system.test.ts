@@ -1,4 +1,5 @@
 // Runs scripts with generated values under real k6 and under loadswarm, and compares what the target receives.
+// Needs: k6
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
