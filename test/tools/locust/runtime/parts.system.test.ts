@@ -6,15 +6,23 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { promisify } from "node:util";
 import { LOCUST_1, LOCUST_2 } from "../../../support/python.ts";
+import { folderWith } from "../command/support.ts";
 
 const env = { PYTHONPATH: join(import.meta.dirname, "../../../../node/tools/locust/runtime/python") };
-const run = (python, file) => promisify(execFile)(python, ["-B", join(import.meta.dirname, "files", file)], { env });
+const run = (python, file, cwd?) =>
+  promisify(execFile)(python, ["-B", join(import.meta.dirname, "files", file)], { env, cwd });
 
 for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
   it(`Locust ${version} names the objects that have changed, whatever their class, and no others`, locust, async () => {
     const changed = "Settings.count closure created cycle empty file generator green large line numbers pool reader";
     const { stdout } = await run(locust.python, "changing.py");
     assert.deepEqual(JSON.parse(stdout), [...changed.split(" "), "seeded", "token", "totals"]);
+  });
+
+for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
+  it(`Locust ${version} misses no folder of a tree that the test removes`, locust, async () => {
+    const { stdout } = await run(locust.python, "removing.py", folderWith({}));
+    assert.deepEqual(JSON.parse(stdout), ["lacking"]);
   });
 
 it("hands out each iteration once, and reads Requires-Python as pip does", LOCUST_2, async () => {

@@ -25,6 +25,8 @@ _BETWEEN = {"os", "genericpath", "posixpath", "pathlib", "glob", "shutil", "code
 #: These modules try many paths for reasons of their own.
 _SEARCHING = {"importlib", "zipimport", "linecache", "tokenize", "inspect", "tempfile", "pkgutil", "pkg_resources"}
 _SEARCHING |= {"_pytest", "iniconfig"}
+#: These functions open each folder relative to its parent's descriptor, of which the audit event says nothing.
+_BY_DESCRIPTOR = {"_fwalk", "_rmtree_safe_fd", "_rmtree_safe_fd_step"}
 _GLOBS = {"glob.glob": 0, "pathlib.Path.glob": 1, "pathlib.Path.rglob": 1}
 
 
@@ -151,6 +153,8 @@ class Uses:
 
     def _on_event(self, event: str, args: tuple[Any, ...]) -> None:
         if event == "open":
+            if sys._getframe(1).f_code.co_name in _BY_DESCRIPTOR:
+                return
             flags = args[2]
             if not flags & (os.O_WRONLY | os.O_TRUNC):
                 self._look("read", args[0], may_create=bool(flags & os.O_CREAT))
