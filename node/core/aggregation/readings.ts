@@ -18,6 +18,7 @@ import {
   CALL_PROTOCOL,
   CALLS_WITH_REQUESTS,
   INTERNAL_PREFIX,
+  outsideScenarios,
   READ_DELAY,
   UNTIMED,
 } from "../../metrics/series/series.ts";
@@ -128,6 +129,9 @@ export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioT
 /** If a metric was recorded with several types, the first in this list wins, so that all agents choose the same type. */
 const TYPES = ["counter", "gauge", "rate", "trend"] as const;
 
+/** The series with these names add to the metric beside them. */
+const ADDS_TO = new Map(PHASES.map((phase) => [outsideScenarios(phase), `http_req_${phase}`]));
+
 /** Holds all the series of a run. Each reading is cached, because thresholds and the summary use the same selectors. */
 export class Readings {
   /** `requests` has what the totals count. `steps` also has the measured calls whose requests are counted in their place. */
@@ -151,7 +155,7 @@ export class Readings {
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
     this.traces = (byType.get("traces")?.[0]?.value as Traces | undefined)?.requests ?? [];
     for (const type of TYPES) {
-      for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => one.metric)) {
+      for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => ADDS_TO.get(one.metric) ?? one.metric)) {
         if ((this.typeOf(metric) ?? type) === type)
           this.#tables.set(metric, new SeriesTable(all as SeriesOf<Reading>[]));
       }

@@ -2,15 +2,17 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import { PHASES } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
-import type { Series, Tag } from "../../metrics/series/series.ts";
+import { outsideScenarios, type Series, type Tag } from "../../metrics/series/series.ts";
+import { sketchCount } from "../../metrics/sketch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { usesPackages } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_CANCEL_MS } from "../javascript/cancellations.ts";
-import { allocateArena } from "../recording/arena.ts";
+import { allocateArena, Arena, type ArenaMemory } from "../recording/arena.ts";
 import { MIN_CONCEALED_CHARS } from "../recording/concealed.ts";
 import { maskOf } from "../recording/secret-mask.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
@@ -54,8 +56,19 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   return {
     ...end,
     error: cleanerOf(job.inputs.secrets)(end.error),
-    series: masked(reader.bounded(true), end.credentials),
+    series: mergeSeries(masked(reader.bounded(true), end.credentials), timingsOf(job.plan, memory)),
   };
+}
+
+/** k6 counts the requests of setup and teardown in every timing. A phase records them as those of the first scenario. */
+function timingsOf(plan: Plan, memory: ArenaMemory): readonly Series[] {
+  if (!plan.countsAsK6) return [];
+  const { phases } = new Arena(shapeOf(plan), memory).totals().scenarios[0]!;
+  return phases.flatMap((sketch, i): Series[] =>
+    sketchCount(sketch) === 0
+      ? []
+      : [{ metric: outsideScenarios(PHASES[i]!), tags: [], value: { type: "trend", sketch } }],
+  );
 }
 
 /** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */

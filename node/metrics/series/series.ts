@@ -150,6 +150,9 @@ export type IterationFailure = (typeof ITERATION_FAILURES)[number];
 /** The prefix of internal metrics, which carry data for the summary. No custom metric can have such a name. */
 export const INTERNAL_PREFIX = "loadswarm.";
 
+/** Names the series in which setup and teardown have a timing such as `connecting`, because they belong to no scenario. */
+export const outsideScenarios = (timing: string): string => `${INTERNAL_PREFIX}http_req_${timing}.outside_scenarios`;
+
 export const TRACES = "loadswarm.traces";
 
 /** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
