@@ -20,7 +20,7 @@ export function measure<T>(name: string, fn: () => PromiseLike<T> | T): Promise<
 
 /**
  * Within `measure`, calls `cancel` if the call is interrupted, and gives it the network for up to 2 s. The returned
- * function calls it at once. Agents of version 0.8 lack this function.
+ * function calls it at once.
  * @internal
  */
 export const cancelWith: ((cancel: () => void) => () => void) | undefined;

@@ -10,7 +10,7 @@ export const TIME_ZONE = "(time zone)";
 export const INSTALLED = ".loadswarm/installed/";
 /** Each file in this folder holds a Python package, in the format of `packed`. */
 export const PYTHON_PACKAGES = `${INSTALLED}python/`;
-/** These packages have a .pth file, or Locust's own libraries import them. Agents of 0.8 load them too late. */
+/** These packages have a .pth file, or Locust's own libraries import them. So they are loaded before Locust. */
 export const PYTHON_PACKAGES_AT_START = `${PYTHON_PACKAGES}at-start/`;
 /** These packages are compiled, and each is in the format of engine/child/archive.ts. */
 export const COMPILED_PACKAGES = `${PYTHON_PACKAGES}compiled/`;

@@ -1,14 +1,13 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
-import { COMPILED_PACKAGES, PYTHON_PACKAGES_AT_START } from "./own-files.ts";
-import { hasFollowers } from "./schedule/sequence.ts";
+import { COMPILED_PACKAGES } from "./own-files.ts";
 import { hasScriptFollowers, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import { hasWindows } from "./syntax/thresholds.ts";
 import type { Plan } from "./types.ts";
 
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
-export const MIN_PROTOCOL_LEVEL = 7;
+export const MIN_PROTOCOL_LEVEL = 8;
 
 /** A plan feature that needs agents with at least the protocol version `level`. Older agents cannot run it correctly. */
 export interface Feature {
@@ -20,34 +19,6 @@ export interface Feature {
 
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
-  { name: "fetch or packages that send HTTP", level: 8, isUsedBy: (plan) => "packagesSendHttp" in k6OptionsOf(plan) },
-  {
-    name: "hosts, blockHostnames or blacklistIPs beside packages or extensions",
-    level: 8,
-    isUsedBy(plan) {
-      const { blockHostnames = [], blacklistIPs = [] } = k6OptionsOf(plan);
-      return usesPackages(plan) && (plan.hosts !== undefined || [blockHostnames, blacklistIPs].flat().length > 0);
-    },
-  },
-  {
-    name: "Python packages with a .pth file, or that Locust's own libraries import",
-    level: 8,
-    isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES_AT_START)),
-  },
-  { name: "a folder on JMeter's class path", level: 8, isUsedBy: (plan) => plan.hasClassFolders === true },
-  { name: "a secret from a URL", level: 8, isUsedBy: (plan) => "secretSources" in k6OptionsOf(plan) },
-  {
-    name: "cookieJar or LOCAL_WORKER_ID in a hook",
-    level: 8,
-    isUsedBy: (plan) => "hooksNeedMore" in k6OptionsOf(plan),
-  },
-  { name: "renewEvery or renew", level: 8, isUsedBy: (plan) => (plan.renewEveryMs ?? plan.renew) !== undefined },
-  { name: "startAfter", level: 8, isUsedBy: hasFollowers },
-  {
-    name: "a lateLimit of 0",
-    level: 8,
-    isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "curve" in executor && executor.lateLimitMs === 0),
-  },
   {
     name: "packages that loadswarm.shared does not list",
     level: 9,

@@ -16,7 +16,7 @@ import { measure } from "../support/measure.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { ADMITTED_COMMIT, checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import { longestStallMs } from "../support/stall-detector.ts";
 import { until } from "../support/until.ts";
 
@@ -196,25 +196,6 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   });
 
   const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
-  it("send nothing twice when an agent of 0.8 leaves with late arrivals", { skip }, async () => {
-    const old = await start(checkOutRelease(join(folder, "leaving-release"), ADMITTED_COMMIT));
-    for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
-    const flow = [{ get: "/?backlog={{ iterationInTest }}" }];
-    const scenarios = { s: { executor: "constant-arrival-rate", rate: 400, duration: "7s", flow } };
-    const file = join(folder, "backlog.json");
-    writeFileSync(file, JSON.stringify({ name: "backlog", target: nginx.url, scenarios }));
-    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-");
-    await until("the load arrives", () => linesOf("backlog").length > 0);
-    // That release needs 15 s to make this up, so it hands most of it over.
-    await stall([old.child], 600);
-    old.child.kill("SIGTERM");
-    const { scheduled, started, dropped, lost } = JSON.parse((await published).stdout).iterations;
-    const uris = linesOf("backlog").map(({ uri }) => uri);
-    assert.deepEqual([uris.length, new Set(uris).size], [started, started]);
-    assert.deepEqual([scheduled, started + dropped.late + lost], [2800, 2800]);
-    assert.ok(dropped.late > 20, JSON.stringify({ dropped, lost }));
-  });
-
   itNightly("share fixed iterations with an agent of the last release", { skip }, async () => {
     const old = await start(checkOutRelease(join(folder, "release")));
     for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);

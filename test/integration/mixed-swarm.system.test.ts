@@ -13,7 +13,7 @@ import { temporaryFolder } from "../support/cli.ts";
 import { measure } from "../support/measure.ts";
 import { IS_NIGHTLY } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { ADMITTED_COMMIT, checkOutRelease, hasReleasedCommit, OLDER_COMMITS } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS } from "../support/released-version.ts";
 
 const skipWithout = (commit?: string) =>
   process.env["CI"] === undefined && !hasReleasedCommit(commit) && "that release is not in this clone";
@@ -111,27 +111,6 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
     assert.doesNotMatch(fresh.log + last.log, /refused|rejected/);
   });
 });
-
-it(
-  "a swarm with an agent of 0.8 refuses a plan with a lateLimit of 0",
-  { skip: skipWithout(ADMITTED_COMMIT) },
-  async () => {
-    const fresh = await start(MAIN, "new");
-    const old = await start(checkOutRelease(join(folder, "0.8"), ADMITTED_COMMIT), "admitted", "--join", fresh.listen);
-    for (const { apiUrl } of [fresh, old]) await untilMembers(apiUrl, 2, 60_000);
-    const scenarios = {
-      s: { executor: "constant-arrival-rate", rate: 2, duration: "5s", lateLimit: "0s", flow: [{ get: "/new" }] },
-    };
-    let received = 0;
-    await using server = createServer((_, response) => response.end(String(++received)));
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    const plan = { name: "new", target: `http://127.0.0.1:${server.address().port}`, scenarios };
-    const [ofFresh, ofOld] = await Promise.all([fresh, old].map((one) => call(one, "/runs", JSON.stringify(plan))));
-    for (const { child } of [fresh, old]) child.kill("SIGKILL");
-    assert.match(JSON.stringify(ofFresh.json), /a lateLimit of 0.*\badmitted\b/);
-    assert.deepEqual([ofFresh.status >= 400, ofOld.status >= 400, received], [true, true, 0]);
-  },
-);
 
 // The agent that started later follows the other's swarm, so the older releases take turns in starting first.
 for (const [i, commit] of OLDER_COMMITS.slice(IS_NIGHTLY ? 0 : -1).entries())

@@ -8,7 +8,6 @@ import { after, before, describe, it } from "node:test";
 import { parseCanonical } from "../../node/plan/parse.ts";
 import { forSeeds } from "../support/random.ts";
 import {
-  ADMITTED_COMMIT,
   hasReleasedCommit,
   importReleasedParser,
   OLDER_COMMITS,
@@ -16,7 +15,7 @@ import {
 } from "../support/released-version.ts";
 import { plan } from "./plan-text.ts";
 
-for (const commit of [...OLDER_COMMITS, ADMITTED_COMMIT, RELEASED_COMMIT])
+for (const commit of [...OLDER_COMMITS, RELEASED_COMMIT])
   describe(`the parser of release ${commit.slice(0, 8)}`, { skip: !hasReleasedCommit(commit) }, () => {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-compatibility-"));
     let released;

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { peakDemand } from "../../node/cli/capacity/demand.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import { durationMs, maxDurationMs } from "../../node/plan/schedule/duration.ts";
 import { expectedDurationMs, isWaiting, withStarts } from "../../node/plan/schedule/sequence.ts";
 import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
@@ -90,11 +89,5 @@ describe("renewEvery", () => {
     const renew = [{ post: "/refresh/{{ token }}", capture: { other: { json: "$.other" } } }];
     assert.deepEqual(errorsOf(plan({}, { setup, renew, renewEvery: "1s" })), []);
     assert.match(errorsOf(plan({ flow: [{ get: "/{{ other }}" }] }, { setup, renew }))[0], /no earlier step captures/);
-  });
-
-  it("is named beside startAfter as what older agents lack", () => {
-    const scenarios = { seed, load: users(1, { startAfter: "seed" }) };
-    const { features } = requiredLevel(parsePlan(plan({}, { scenarios, setup, renewEvery: "1s" })).plan);
-    assert.deepEqual(features, ["renewEvery or renew", "startAfter"]);
   });
 });

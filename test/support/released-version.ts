@@ -10,9 +10,7 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
 export const RELEASED_COMMIT = "42ead517eee160c2db319efb9b3a6f54ebd5baaa";
-/** This is the release 0.8.0, whose agents are still admitted. */
-export const ADMITTED_COMMIT = "1428e939762d49d781c9fead6fdb0bd0b79eb864";
-/** These are the releases 0.1.0 to 0.7.0. Their agents are refused, but what they stored must still open. */
+/** These are the releases 0.1.0 to 0.8.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
   "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0",
@@ -21,6 +19,7 @@ export const OLDER_COMMITS = [
   "dfca4f5c29c8997d4fe468f2f98e4845cd41a971",
   "b485436c69eb230857f5e00daad8f92b46bb4d11",
   "72293bb830a54ea04ae9eeadbad35c96e9b29cc2",
+  "1428e939762d49d781c9fead6fdb0bd0b79eb864",
 ];
 const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
 

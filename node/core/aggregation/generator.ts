@@ -129,7 +129,7 @@ function timingsOf(readings: Readings): Pick<Generator, "timing" | "addedDelay" 
   const timing: Generator["timing"] =
     byKernel === 0 ? "read" : byKernel >= MIN_KERNEL_FRACTION * timed ? "kernel" : "mixed";
   const addedDelay = {
-    // Locust, JMeter and agents of 0.8 do not record `ADDED_TO_ANY`.
+    // Locust and JMeter do not record `ADDED_TO_ANY`.
     ...addedBy([ofDurations, ofArrivals, trendOf(readings, ADDED_TO_ANY)], total),
     ...(sketchCount(ofSetups) > 0 && { connecting: addedBy([ofSetups], total) }),
   };

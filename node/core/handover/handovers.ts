@@ -34,7 +34,6 @@ import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, isActive } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { OldBacklogs } from "./old-backlogs.ts";
 import { isRecipient, Owners } from "./owners.ts";
 import { RunHandover } from "./run-handover.ts";
 import { VuClaims } from "./vu-claims.ts";
@@ -54,11 +53,9 @@ export class Handovers {
   readonly #deps: Deps;
   readonly #runs = new Map<RunId, RunHandover>();
   readonly #claims = new Map<RunId, VuClaims>();
-  readonly #oldBacklogs: OldBacklogs;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#oldBacklogs = new OldBacklogs(deps.out);
   }
 
   /** Tells the engine which ranges of iterations to take or give up. Returns null if the run has nothing to hand over. */
@@ -87,8 +84,7 @@ export class Handovers {
    * Takes the iteration ranges out of an engine's snapshot and returns the rest for the swarm. An idle engine is marked
    * as done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
-  report(run: RunRecord, { ranges, hasDied: _hasDied, ...ofEngine }: Snapshot & WithRanges): Snapshot | null {
-    const snapshot = this.#oldBacklogs.addTo(ofEngine);
+  report(run: RunRecord, { ranges, hasDied: _hasDied, ...snapshot }: Snapshot & WithRanges): Snapshot | null {
     if (snapshot.done) this.hold(run, NOTHING_HELD);
     if (!this.#hasRanges(run)) return snapshot;
     const handover = this.#of(run);
@@ -108,16 +104,12 @@ export class Handovers {
     const run = runs.get(message.run);
     if (run === undefined || !membership.agreement.chain.remembers(from)) return "needsWork";
     if (handover === undefined) this.#claimsOf(run)?.hear(from, claim!, nowMs);
-    else {
-      const rest = this.#oldBacklogs.hear(run, from, handover);
-      if (rest !== null && this.#isUnderWay(run, nowMs)) this.#of(run).hear(from, rest, nowMs);
-    }
+    else if (this.#isUnderWay(run, nowMs)) this.#of(run).hear(from, handover, nowMs);
     return "needsWork";
   }
 
   turn(nowMs: number): void {
     const { runs, membership, leavesAtMs, isReady, reassign } = this.#deps;
-    this.#oldBacklogs.keep((id) => runs.get(id) !== undefined);
     for (const [id, claims] of this.#claims) {
       const run = runs.get(id);
       claims.nextMs = Number.POSITIVE_INFINITY;

@@ -233,7 +233,7 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   return a.author <= b.author ? a : b;
 }
 
-/** Merges the specs of two versions of a run. Release 0.8 may give it another level, so that follows the winning control. */
+/** Merges the specs of two versions of a run. Release 0.9 may give it another level, so that follows the winning control. */
 export function mergeSpecsOf(a: RunRecord, b: RunRecord): RunSpec {
   const spec = mergeSpec(a.spec, b.spec);
   const { level = 0 } = (comesBefore(a.control, b.control) ? a : b).spec;

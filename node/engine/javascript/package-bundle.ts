@@ -6,7 +6,7 @@ export interface PackageBundle {
   readonly code: string;
   /** Maps the key of each package and each of Node's modules to the name under which the test imports it. */
   readonly names: Readonly<Record<string, string>>;
-  /** Set if the test or one of the packages can send HTTP. Agents of 0.8 would not count those requests. */
+  /** Set if the test or one of the packages can send HTTP. Release 0.9 writes this too, and the plan's hash covers it. */
   readonly sendsHttp?: true;
   /**
    * The keys of the packages of which each VU has a copy. A thread loads the others once, and `code` may require those by

@@ -13,7 +13,7 @@ import { firstPlaceInZones } from "./zone-stripes.ts";
 
 /**
  * A run below this protocol level places each scenario by itself, and gives every thread a VU of a plan's `maxVUs`.
- * Agents of 0.8 still publish such runs, and all agents must divide a run in the same way.
+ * Agents of 0.9 divide such a run in this way too, and all agents must agree.
  */
 export const PLACEMENT_LEVEL = 7;
 

@@ -71,12 +71,12 @@ it("a test is not published without its packages if the agent fails to list its 
 });
 
 for (const [release, protocolLevel, source, message] of [
-  ["0.7", 6, "export default () => {};", /too old to share a run with this release; upgrade old /],
+  ["0.8", 7, "export default () => {};", /too old to share a run with this release; upgrade old /],
   [
-    "0.8",
-    7,
-    'export default () => fetch("http://127.0.0.1:9");',
-    /too old for this plan, which uses fetch.*upgrade old /,
+    "0.9",
+    8,
+    'export const options = { thresholds: { "http_reqs{call:a}": ["count>0"] } }; export default () => fetch("http://127.0.0.1:9");',
+    /too old for this plan, which uses a threshold on the tag call.*upgrade old /,
   ],
 ])
   it(`an agent of release ${release} is not given a script that it would accept and run wrongly`, async (t) => {

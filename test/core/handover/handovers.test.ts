@@ -5,10 +5,9 @@ import { describe, it } from "node:test";
 import { Handovers } from "../../../node/core/handover/handovers.ts";
 import { HANDOVER } from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
-import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { EMPTY_STRIPE, WHOLE_CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import { stubMembership } from "../stub-membership.ts";
-import { NOW, plan, runOf, scenarioTotals, snapshot, totals } from "../support.ts";
+import { NOW, snapshot } from "../support.ts";
 import { message, range, reportOf, vuRun } from "./support.ts";
 
 /** This is agent a. The test plays its engine and its peers. */
@@ -348,28 +347,5 @@ describe("a backup", () => {
       a.swarm.adopt(removed);
       assert.equal(a.hear("b", "backup", [range(4)], { view }).sent("stored").length, replies);
     }
-  });
-});
-
-describe("the late arrivals that an agent of 0.8 hands over", () => {
-  it("are acknowledged, count once as dropped, and reach no engine", () => {
-    const a = new Agent(runOf(plan(10, 60), NOW));
-    const arrivals = [3, 4].map((k) => range(k, 0, 1));
-    a.hear("b", "transfer", arrivals)
-      .hear("b", "transfer", arrivals)
-      .hear("c", "transfer", [range(5, 0, 1)])
-      .turn();
-    const own = snapshot("a", 1, {
-      run: a.run.spec.id,
-      totals: totals({ scenarios: [scenarioTotals({ scheduled: 9 })] }),
-    });
-    const [{ scheduled, dropped }] = a.handovers.report(a.run, own).totals.scenarios;
-    assert.deepEqual([scheduled, dropped[DROP_REASONS.indexOf("late")]], [12, 3]);
-    assert.deepEqual([a.sent("received").flat(), a.handovers.ordersOf(a.run)], [[..."bbc"], null]);
-  });
-
-  it("are told apart from the iterations in the same transfer", () => {
-    const a = new Agent().hear("b", "transfer", [range(0), { ...range(3, 0, 1), pool: 1 }]).turn();
-    assert.deepEqual([a.ordered("add"), a.sent("received")], [[range(0)], [["b"]]]);
   });
 });

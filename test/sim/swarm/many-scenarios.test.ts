@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SwarmMachine } from "../../../node/core/machine.ts";
 import { PROTOCOL_LEVEL } from "../../../node/core/view/levels.ts";
-import { PLACEMENT_LEVEL } from "../../../node/plan/schedule/vu-placement.ts";
+import { MIN_PROTOCOL_LEVEL } from "../../../node/plan/required-level.ts";
 import { vuFindings } from "../../../sim/checks/vus.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
@@ -63,10 +63,10 @@ for (const [name, executor, iterations, more] of [
     else assert.equal(target.timesMs.length, SCENARIOS * iterations);
   });
 
-for (const level of [PLACEMENT_LEVEL, PROTOCOL_LEVEL])
+for (const level of [MIN_PROTOCOL_LEVEL, PROTOCOL_LEVEL])
   for (const when of ["before", "after"])
     test(`all agents place VUs alike if one of level ${level} joins ${when} the run is published`, () => {
-      const levels = [PLACEMENT_LEVEL, PLACEMENT_LEVEL, level];
+      const levels = [MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL, level];
       const world = new World(1, {
         make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),
       });
@@ -84,7 +84,7 @@ for (const level of [PLACEMENT_LEVEL, PROTOCOL_LEVEL])
       world.runFor(6000);
       for (const id of world.living()) {
         const { spec } = world.agent(id).runs.get(run);
-        const found = [spec.level === PLACEMENT_LEVEL, spec.plan.scenarios[1].firstPlace];
+        const found = [spec.level === MIN_PROTOCOL_LEVEL, spec.plan.scenarios[1].firstPlace];
         assert.deepEqual(found, [true, 1]);
       }
       assert.deepEqual([world.target.timesMs.length, world.target.duplicates], [SCENARIOS, 0]);
@@ -92,7 +92,7 @@ for (const level of [PLACEMENT_LEVEL, PROTOCOL_LEVEL])
 
 for (const executor of [CONSTANT, RATE])
   test(`${executor.kind}: an older agent that joins during the run takes no load away`, () => {
-    const levels = [PLACEMENT_LEVEL, PLACEMENT_LEVEL, PLACEMENT_LEVEL - 1];
+    const levels = [MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL - 1];
     const world = new World(1, {
       threading: { threads: 1, iterationMs: [ITERATION_MS] },
       make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),

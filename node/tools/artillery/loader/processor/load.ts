@@ -51,7 +51,7 @@ import { INIT_JOB, initialise, processorOf } from "./initialise.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
-/** Agents of 0.8 give hooks neither of these. */
+/** Release 0.9 marks a plan that uses these, and commands of both releases must write the same plan to join one run. */
 const NEWER_NAMES = /\b(cookieJar|LOCAL_WORKER_ID)\b/;
 
 /** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
