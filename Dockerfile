@@ -40,7 +40,7 @@ EXPOSE 7400 7480 7481
 # Kubernetes uses its own probes. This check uses the address in LOADSWARM_HEALTH, or else the API's.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=6 \
   CMD ["node", "-e", "fetch('http://'+(process.env.LOADSWARM_HEALTH||process.env.LOADSWARM_API||'127.0.0.1:7480').replace(/\\[([\\d.]+)\\]/,'$1')+'/livez').then(r=>process.exit(r.ok?0:1),()=>process.exit(1))"]
-ENTRYPOINT ["node", "bundles/main.mjs"]
+ENTRYPOINT ["node", "/app/bundles/main.mjs"]
 CMD ["agent"]
 
 FROM base AS locust

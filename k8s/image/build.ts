@@ -41,7 +41,7 @@ export const CONFIG: ImageConfig = {
     "NODE_ENV=production",
     "MALLOC_MMAP_THRESHOLD_=32768",
   ],
-  Entrypoint: ["node", "bundles/main.mjs"],
+  Entrypoint: ["node", "/app/bundles/main.mjs"],
   Cmd: ["agent"],
   WorkingDir: "/app",
   Labels: { "org.opencontainers.image.title": "loadswarm", "org.opencontainers.image.licenses": "MIT" },

@@ -145,7 +145,8 @@ function specOf(options: ContainerOptions): object {
       user: { uid: security["runAsUser"], gid: security["runAsGroup"] },
       args: [...image.Entrypoint, ...POD["containers"][0].args],
       env: environment(options),
-      cwd: image.WorkingDir,
+      // The image must start in any folder, as with `docker run -w`.
+      cwd: "/",
       capabilities: security["capabilities"].drop.includes("ALL") ? none : undefined,
       noNewPrivileges: security["allowPrivilegeEscalation"] === false,
     },

@@ -179,7 +179,7 @@ function podOf(job: Job, entries: readonly { path: string; key: string }[]): Fie
   const container = {
     name: "publish",
     image,
-    // Override the image's entry point, which works only in the image's default working directory.
+    // Override the image's entry point, which in images of 0.9 works only in their own working directory.
     command: ["loadswarm"],
     args: [
       "publish",

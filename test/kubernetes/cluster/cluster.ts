@@ -18,7 +18,7 @@ import { netnsMissing } from "../../support/netns.ts";
 import { hasReleasedCommit } from "../../support/released-version.ts";
 import { until } from "../../support/until.ts";
 import { type Fields, PROGRAM_FOLDERS, tool } from "../manifest.ts";
-import { ADDRESS, REGISTRY } from "./address.ts";
+import { REGISTRY } from "./address.ts";
 
 const PROGRAMS = `etcd coredns kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm
   ipset containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(
