@@ -47,6 +47,7 @@ const FEATURES: readonly Feature[] = [
     level: 9,
     isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(COMPILED_PACKAGES)),
   },
+  { name: "a name with spaces", level: 9, isUsedBy: (plan) => plan.name.includes(" ") },
   { name: "start.queue", level: 9, isUsedBy: (plan) => plan.start.queue === true },
 ];
 

@@ -33,7 +33,7 @@ const suffixOf = (keyHash: string): string => `-${keyHash.slice(0, 10)}`;
 
 /** Returns the id of a run that is published under an idempotency key. */
 export function keyedId(name: string, keyHash: string): RunId {
-  return `${name}${suffixOf(keyHash)}`;
+  return `${withoutSpaces(name)}${suffixOf(keyHash)}`;
 }
 
 export class Runs {
@@ -396,7 +396,12 @@ function lengthOf(runs: readonly RunRecord[]): number {
 const ID_WINDOW_MS = 2000;
 
 function stemOf(name: string, planHash: string): string {
-  return `${name}-${planHash.slice(0, 8)}-`;
+  return `${withoutSpaces(name)}-${planHash.slice(0, 8)}-`;
+}
+
+/** Users type a run's id in commands and URLs. */
+function withoutSpaces(name: string): string {
+  return name.replaceAll(" ", "-");
 }
 
 function areDuplicates({ spec: a }: RunRecord, { spec: b }: RunRecord): boolean {

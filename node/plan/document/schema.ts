@@ -36,8 +36,8 @@ import { TABLE } from "./data.ts";
 import { PLAN_DEFAULTS, steps } from "./flow.ts";
 import { SCENARIO, SCENARIO_OF_SCRIPT } from "./scenario.ts";
 
-const NAME = /^[A-Za-z0-9._-]{1,64}$/;
-const readName = readMatch(NAME, "1 to 64 letters, digits, '.', '_' or '-'");
+const readName = readMatch(/^[\w.-]{1,64}$/, "1 to 64 letters, digits, '.', '_' or '-'");
+const PLAN_NAME = /^[A-Za-z0-9._-]([A-Za-z0-9._ -]{0,62}[A-Za-z0-9._-])?$/;
 
 const SCHEME_NAMES = Array.from(SCHEMES.keys(), (scheme) => scheme.slice(0, -1));
 const TARGET = leaf(
@@ -133,9 +133,9 @@ const TRACE = struct("Gives every HTTP and gRPC request a W3C `traceparent`, and
 
 export const KEYS = {
   name: leaf(
-    readName,
-    { type: "string", pattern: NAME.source },
-    "The name of the plan: 1 to 64 letters, digits, dots, underscores or hyphens.",
+    readMatch(PLAN_NAME, "1 to 64 letters, digits, '.', '_', '-' or spaces between them"),
+    { type: "string", pattern: PLAN_NAME.source },
+    "The name of the plan: 1 to 64 letters, digits, dots, underscores, hyphens or spaces between them.",
   ),
   target: optional(
     orList(

@@ -318,3 +318,8 @@ describe("stopping", () => {
     assert.equal(swarm.of("a").assignment, null);
   });
 });
+
+it("the id of a run has hyphens for the spaces of its plan's name", () => {
+  const { run } = published(publish(machine("a"), { ...plan(10, 10), name: "My shop test" }));
+  assert.match(run.spec.id, /^My-shop-test-\S+$/);
+});
