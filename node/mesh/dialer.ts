@@ -9,7 +9,7 @@ import { isLoopbackAddress } from "./addresses.ts";
 import { dialTimeout } from "./dial-timeout.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import type { Host } from "./host.ts";
-import { JoinWarnings } from "./join-warnings.ts";
+import { type HandshakeFailure, JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { NetworkEvents, Reachable } from "./network.ts";
@@ -225,13 +225,13 @@ export class Dialer {
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
       this.#own.delete(address);
-      this.#warnings.dialled(hostPortOf(address), false);
+      this.#warnings.dialled(hostPortOf(address), null);
       return true;
     } catch (cause) {
       // Do not warn of a wrong key after a timeout if this address has passed a handshake before, or if the swarm is
       // short of CPU. The agent there is more likely stalled.
       const isStalled = (this.#found.has(address) || this.#swarm.slowdown().isActive) && isTimeout(cause);
-      if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
+      if (!isStalled) this.#warnings.dialled(hostPortOf(address), handshakeFailureOf(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
       return false;
     }
@@ -282,15 +282,16 @@ export function wasRefused(cause: unknown): boolean {
 }
 
 /**
- * Returns true if the remote side accepted the TCP connection but the handshake failed. With different keys each side
+ * Returns null unless the remote side accepted the TCP connection but the handshake failed. With different keys each side
  * reads noise, so it rejects the data, resets the connection, or waits for the rest of a message that never comes.
  */
-function isHandshakeFailure(cause: unknown): boolean {
+function handshakeFailureOf(cause: unknown): HandshakeFailure | null {
   const isBroken = ({ name, message }: Error) =>
     name === "EncryptionFailedError" ||
     name === "UnexpectedEOFError" ||
     /^(read|write) E(CONNRESET|PIPE)/.test(message);
-  return isTimeout(cause) || leavesOf(cause).some(isBroken);
+  if (isTimeout(cause)) return "unfinished";
+  return leavesOf(cause).some(isBroken) ? "broken" : null;
 }
 
 /** Returns true if a whole dial timed out. The TCP connect has a shorter timeout, whose error names the connection. */

@@ -14,12 +14,15 @@ const MIN_FAILURES_LINKED = 2;
 const MAX_ADDRESSES = 10_000;
 const MAX_NAMED_ADDRESSES = 3;
 
+/** A different key can also leave a handshake unfinished, but mostly it breaks one. */
+export type HandshakeFailure = "broken" | "unfinished";
+
 /** All times are milliseconds on one monotonic clock, and all addresses have the form `host:port`. */
 export class JoinWarnings {
   readonly #log: Logger;
   readonly #hasKey: boolean;
   /** Counts the consecutive dials to each address that connected but failed the handshake. */
-  readonly #failures = new Map<string, number>();
+  readonly #failures = new Map<string, { readonly count: number; readonly wasBroken: boolean }>();
   #nextSilenceMs: number;
   #nextHandshakeMs: number;
 
@@ -29,10 +32,11 @@ export class JoinWarnings {
     this.#nextSilenceMs = this.#nextHandshakeMs = nowMs + GRACE_MS;
   }
 
-  dialled(address: string, hasHandshakeFailed: boolean): void {
-    if (!hasHandshakeFailed) return void this.#failures.delete(address);
-    const failures = this.#failures.get(address) ?? 0;
-    if (failures > 0 || this.#failures.size < MAX_ADDRESSES) this.#failures.set(address, failures + 1);
+  dialled(address: string, failure: HandshakeFailure | null): void {
+    if (failure === null) return void this.#failures.delete(address);
+    const { count = 0, wasBroken = false } = this.#failures.get(address) ?? {};
+    if (count > 0 || this.#failures.size < MAX_ADDRESSES)
+      this.#failures.set(address, { count: count + 1, wasBroken: wasBroken || failure === "broken" });
   }
 
   /** Forgets the failures of all addresses except `addresses`, because the others will not be dialled again. */
@@ -52,17 +56,22 @@ export class JoinWarnings {
   /** Warns of failed handshakes, even if this agent has links, because agents with the same wrong key link to each other. */
   warnOfHandshakes(isAlone: boolean, nowMs: number): void {
     if (nowMs < this.#nextHandshakeMs) return;
-    const failing = [...this.#failures].filter(([, failures]) => isAlone || failures >= MIN_FAILURES_LINKED);
+    const failing = [...this.#failures].filter(([, { count }]) => isAlone || count >= MIN_FAILURES_LINKED);
     if (failing.length === 0) return;
     this.#nextHandshakeMs = nowMs + (isAlone ? WARN_ALONE_MS : WARN_LINKED_MS);
     const addresses = failing.slice(0, MAX_NAMED_ADDRESSES).map(([address]) => address);
-    const cause = this.#hasKey
-      ? "the agent there has another swarm key or none"
-      : "the agent there has a swarm key and this one has none";
+    const why = this.#explanation(failing.some(([, { wasBroken }]) => wasBroken));
     this.#log.warn(
       { addresses, failing: failing.length },
-      `cannot join ${addresses.join(", ")}: the connection is accepted but the handshake fails, most likely because ` +
-        `${cause}; give all agents the same --swarm-key, and check that this is the other agent's --listen address`,
+      `cannot join ${addresses.join(", ")}: the connection is accepted but the handshake ${why}`,
     );
+  }
+
+  #explanation(wasBroken: boolean): string {
+    const advice = "give all agents the same --swarm-key, and check that this is the other agent's --listen address";
+    if (!wasBroken)
+      return `times out; one of the two agents may still be starting or be short of CPU; if this goes on, ${advice}`;
+    const cause = this.#hasKey ? "has another swarm key or none" : "has a swarm key and this one has none";
+    return `fails, most likely because the agent there ${cause}; ${advice}`;
   }
 }

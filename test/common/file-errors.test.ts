@@ -1,7 +1,8 @@
 // Tests the reasons that a user is given when a file cannot be read or written.
 
 import assert from "node:assert/strict";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import fs, { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
@@ -61,4 +62,16 @@ describe("fileReason explains why a file", () => {
   for (const [which, operation, act, reason] of rows)
     it(`${which} cannot be ${operation === "read" ? "read" : "written"}`, () =>
       assert.equal(fileReason(thrown(act), operation), reason));
+});
+
+it("a folder that cannot be made on a read-only disk is not called missing", (t) => {
+  const failure = (code) => Object.assign(new Error(code), { code, syscall: "mkdir", path: "/state/runs" });
+  t.mock.method(fs, "accessSync", (path) => {
+    throw Object.assign(failure(path === "/state" ? "EROFS" : "ENOENT"), { syscall: "access" });
+  });
+  syncBuiltinESMExports();
+  const reason = fileReason(failure("ENOENT"), "write");
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  assert.equal(reason, "its disk is read-only");
 });

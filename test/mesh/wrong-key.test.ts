@@ -24,7 +24,9 @@ describe("a failed join", { concurrency: true }, () => {
     it(`with ${what} names the swarm key`, async () => {
       await using seed = await startNode({ swarmKey: seedKey });
       await using joiner = await startNode({ swarmKey: ownKey, join: [seed.at] });
-      const expected = `^cannot join 127.0.0.1:${seed.at.port}: .* most likely because the agent there ${cause};`;
+      // The noise that one side reads may also look like the beginning of a long message.
+      const why = `(fails, most likely because the agent there ${cause}|times out);.* the same --swarm-key`;
+      const expected = `^cannot join 127.0.0.1:${seed.at.port}: .* ${why}`;
       assert.match(await firstWarning(joiner), new RegExp(expected));
       assert.equal(seed.links.size, 0);
     });
