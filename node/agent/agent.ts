@@ -224,7 +224,7 @@ export class Agent {
    * ADDRESS_IN_USE and configuration errors.
    */
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
-    const log = createLog(config.logLevel, config.name, config.node);
+    const log = createLog(config.logLevel, config.name, config.node, config.logFormat);
     const operators = operatorsOf(config, log);
     if (config.workersWarning !== null) log.warn(config.workersWarning);
     allowTimestamps(config.usesTimestamps);

@@ -61,3 +61,13 @@ it("buffered log lines are written once stderr has room again, and logging then 
   log.info("last");
   assert.match(pipe.read(), /"msg":"last"}\n$/);
 });
+
+it("an agent inside a command writes sentences, with the fields and without control characters", (t) => {
+  const pipe = stderrPipe(t);
+  const log = createLog("warn", "me", "", "text");
+  log.warn("no majority");
+  log.error({ run: "r\u001b[2J", peers: [1], err: new Error("refused") }, "it failed");
+  const [first, second] = pipe.read().split("\n");
+  assert.equal(first, "warning: no majority");
+  assert.match(second, /^error: it failed \(run: r\P{Cc}+, peers: \[1\], error: refused\)$/u);
+});

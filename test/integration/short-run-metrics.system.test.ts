@@ -40,8 +40,8 @@ it("a two-second run reaches a Prometheus without native histograms, and warns o
   // A busy machine adds warnings on other subjects.
   const logged = stderr
     .split("\n")
-    .filter((line) => /^\{"level".*(histogram|remote.?write|otlp|push|export)/i.test(line));
+    .filter((line) => /^(warning|error): .*(histogram|remote.?write|otlp|push|export)/i.test(line));
   assert.equal(logged.length, 2, stderr);
-  assert.match(stderr, /"level":40.*--enable-feature=native-histograms/);
-  assert.match(stderr, /"level":40.*"rejectedPoints":9,"reason":"no exponential histograms".*rejected a part/);
+  assert.match(stderr, /^warning: .*--enable-feature=native-histograms/m);
+  assert.match(stderr, /^warning: .*rejected a part.*rejectedPoints: 9, reason: no exponential histograms/m);
 });

@@ -17,6 +17,7 @@ import { type Ceiling, CEILING_KINDS, type CeilingKind } from "../../plan/schedu
 import { toolOfDocument } from "../../plan/tools.ts";
 import { type NamedPrograms, PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { isOperator } from "../../wire/permit.ts";
+import type { LogFormat } from "../log.ts";
 import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
 import { isLoopback } from "./loopback.ts";
@@ -55,6 +56,7 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** `POST /tests` sends load to this URL, including its path. Without a URL, that route returns an error. */
   readonly targetUrl?: string | null;
   readonly logLevel: string;
+  readonly logFormat?: LogFormat;
   /** Metrics are pushed by Prometheus remote write only if this is set. */
   readonly remoteWrite?: RemoteWriteConfig | null;
   /** Metrics are exported by OTLP only if this is set. */
@@ -110,6 +112,7 @@ export interface CheckedConfig extends Threads {
   readonly planAtStart: string | null;
   readonly targetUrl: string | null;
   readonly logLevel: string;
+  readonly logFormat: LogFormat;
   readonly remoteWrite: CheckedRemoteWrite | null;
   readonly otlp: CheckedOtlp | null;
   readonly metricsDetail: Detail | "auto";
@@ -168,6 +171,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     planAtStart: config.planAtStart ?? null,
     targetUrl: checkTargetUrl(config.targetUrl ?? null),
     logLevel: config.logLevel,
+    logFormat: config.logFormat ?? "json",
     remoteWrite: checkRemoteWrite(config.remoteWrite ?? null),
     otlp: checkOtlp(config.otlp ?? null),
     metricsDetail: checkDetail(config.metricsDetail ?? REMOTE_WRITE_DEFAULTS.detail),

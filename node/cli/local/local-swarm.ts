@@ -130,6 +130,8 @@ async function startAgents(
     scriptMemoryBytes: values["script-memory"],
     maxFilesBytes: values["max-files-size"],
     logLevel: values["log-level"],
+    // A user who asks for more than warnings wants to see the log itself.
+    logFormat: ["warn", "error"].includes(values["log-level"]) ? ("text" as const) : ("json" as const),
     ...pushConfig(values),
   };
   if (others === null) return startAgent(config);
