@@ -45,8 +45,8 @@ import { refusedTargets } from "./target-check.ts";
 import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
 /**
- * A swarm starts a run this long after its publication, or sooner if all members respond quickly
- * (core/results/start-lead.ts). A plan reaches 200 agents in well under half a second.
+ * A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second, and the
+ * rest is for leaving out those that refuse it. Code that all have prepared can start sooner (core/phases/start-lead.ts).
  */
 const START_LEAD_MS = 2000;
 /** The longest start delay that slow-starting load threads can cause. It keeps one stall from delaying a run further. */

@@ -683,7 +683,7 @@ export const STRAGGLER_MS = 5000;
 export const MIN_DIRECTOR_POLL_MS = 100;
 export const MAX_DIRECTOR_POLL_MS = 3000;
 /**
- * The lead of a start after a poll that all members have answered (results/start-lead.ts). `minLeadMs` covers one
+ * The lead of a start after a poll that all members have answered (phases/start-lead.ts). `minLeadMs` covers one
  * retransmission and the way to the load threads. With lower values, members would begin late on a network that loses packets.
  */
 export const QUICK_START = { minLeadMs: 400, roundTrips: 8 } as const;

@@ -16,7 +16,7 @@ import { Ceilings, needsMeasuring } from "./control/ceilings.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { Queue } from "./control/queue.ts";
-import { QuorumGate, type Waited } from "./control/quorum-gate.ts";
+import { QuorumGate } from "./control/quorum-gate.ts";
 import { ThreadStart } from "./control/thread-start.ts";
 import { UnreadableRuns } from "./control/unreadable-runs.ts";
 import { WeightController } from "./control/weight-controller.ts";
@@ -365,9 +365,9 @@ export class SwarmMachine {
     }
   }
 
-  #publish(input: Extract<In, { kind: "publish" }>, waited?: Waited): void {
+  #publish(input: Extract<In, { kind: "publish" }>, waitedMs = 0): void {
     const stays = !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs));
-    const published = this.#publisher.publish(input, this.#nowMs, stays, waited);
+    const published = this.#publisher.publish(input, this.#nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) {
       this.#phases.published(published.run, input.leadMs ?? 0);
       this.#assignments.announce([this.#withAction(this.#withCeilings(published.run), "started", input.by)]);
@@ -616,8 +616,8 @@ export class SwarmMachine {
   }
 
   #doWhatIsDue(localMs: number): void {
-    for (const { input, isAccepted, ...waited } of this.#quorumGate.turn(this.#nowMs, localMs)) {
-      if (isAccepted) this.#publish(input, waited);
+    for (const { input, isAccepted, waitedMs } of this.#quorumGate.turn(this.#nowMs, localMs)) {
+      if (isAccepted) this.#publish(input, waitedMs);
       else this.#out.reply(input.token, { kind: "noQuorum" });
     }
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));

@@ -16,9 +16,6 @@ import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withd
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
 import { tooOldIn } from "../view/levels.ts";
-import type { Waited } from "./quorum-gate.ts";
-
-const NO_WAIT: Waited = { waitedMs: 0, leadMs: Number.POSITIVE_INFINITY };
 
 type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" | "missingZones" }>;
 
@@ -37,18 +34,21 @@ export class Publisher {
    * Publishes a plan. Returns the new run, the matching run that already exists, or the reason for refusal.
    *
    * `stays` is false if this agent is about to join another swarm. The other members are then about to do the same, so
-   * nobody would be left to carry a run started here.
+   * nobody would be left to carry a run started here. `waitedMs` is how long the request waited for load threads.
    */
-  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waited = NO_WAIT): Published {
-    const published = this.draft(input, nowMs, stays, waited);
+  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
+    const published = this.draft(input, nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) this.#runs.merge(published.run, nowMs);
     return published;
   }
 
   /** Returns what `publish` would return, but stores no run. */
-  draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waited = NO_WAIT): Published {
+  draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const { plan, document, planHash, keyHash, permit, level, origins = [] } = input;
-    const startAtMs = this.#startMsOf(input, nowMs, waited);
+    // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
+    // delay.
+    const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
+    const startAtMs = askedAtMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs, input.joins);
     const known = this.#runs.get(id);
     if (known !== undefined) return { kind: "published", run: known, created: false };
@@ -212,18 +212,6 @@ export class Publisher {
   amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
     this.#runs.merge(amended(run, change, this.#membership.self), nowMs);
     return this.#runs.get(run.spec.id)!;
-  }
-
-  #startMsOf(
-    { plan, leadMs: engineLeadMs = 0 }: Extract<In, { kind: "publish" }>,
-    nowMs: number,
-    waited: Waited,
-  ): number {
-    const fullLeadMs = Math.max(this.#leadMs(plan), engineLeadMs);
-    // A long wait indicates a busy swarm, which still needs the full lead. A short one counts as a part of it.
-    if (waited.waitedMs > this.#startLeadMs / 2) return nowMs + fullLeadMs;
-    const quickLeadMs = Math.max(plan.start.delayMs, waited.leadMs + engineLeadMs);
-    return nowMs + Math.min(fullLeadMs - waited.waitedMs, quickLeadMs);
   }
 
   #leadMs(plan: Plan): number {

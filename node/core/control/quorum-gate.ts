@@ -9,23 +9,16 @@ import type { Membership } from "../membership/membership.ts";
 import type { MemberId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
-import { leadAfter } from "../results/start-lead.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { EMPTY_BITSET, isWithin } from "../view/bitset.ts";
 
 type Publish = Extract<In, { kind: "publish" }>;
 
-/** What the wait for a quorum has shown. */
-export interface Waited {
-  /** How long the request waited for load threads to start, after a quorum had responded. */
-  readonly waitedMs: number;
-  /** The lead that a start needs, going by the last query's round trip. */
-  readonly leadMs: number;
-}
-
-export interface Decided extends Waited {
+export interface Decided {
   readonly input: Publish;
   readonly isAccepted: boolean;
+  /** How long the request waited for load threads to start, after a quorum had responded. */
+  readonly waitedMs: number;
 }
 
 /** All times use the local clock, because swarm time jumps if the agent joins another swarm in the meantime. */
@@ -74,9 +67,7 @@ export class QuorumGate {
       const isAccepted = this.#decide(request, nowMs, localMs);
       if (isAccepted === null) return [];
       this.#requests.delete(request);
-      const { input, gather, confirmedAtMs } = request;
-      const leadMs = gather === null ? Number.POSITIVE_INFINITY : leadAfter(gather, this.#membership.agreement);
-      return [{ input, isAccepted, waitedMs: localMs - (confirmedAtMs ?? localMs), leadMs }];
+      return [{ input: request.input, isAccepted, waitedMs: localMs - (request.confirmedAtMs ?? localMs) }];
     });
   }
 

@@ -13,7 +13,6 @@ import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
-import { leadAfter } from "../results/start-lead.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
@@ -30,6 +29,7 @@ import { Participant } from "./participant.ts";
 import { Renewer } from "./renewer.ts";
 import { Sequence } from "./sequence.ts";
 import { divisionOf, isBeyondAbsences, isComputable, segmentsWithout } from "./shares.ts";
+import { leadAfter } from "./start-lead.ts";
 import { ZoneReport } from "./zone-report.ts";
 
 /** While a member's zone is unknown, the load is reassigned at this interval, because no event says when it becomes known. */

@@ -77,8 +77,7 @@ it("each change of the rate must be acknowledged and names the one before it, ev
 it("a run gets its whole lead after a long wait, and no start from an agent that will not carry it", () => {
   const input = { plan: plan(10, 10), document: "{}", planHash: "new", keyHash: null };
   const startBy = (agent, waitedMs) =>
-    controlOf({}, {}, agent).publisher.draft(input, NOW + 5000, true, { waitedMs, leadMs: Infinity }).run.control
-      .startAtMs;
+    controlOf({}, {}, agent).publisher.draft(input, NOW + 5000, true, waitedMs).run.control.startAtMs;
   const a = new MembershipFixture("a");
   assert.deepEqual([startBy(a, 1000), startBy(a, 1001)], [NOW + 6000, NOW + 7000]);
   a.membership.leave();

@@ -1,4 +1,4 @@
-// Tests that a swarm starts soon where its network allows that, and that no network loses load by it.
+// Tests that a swarm starts a script soon where its network allows that, and that no network loses load by it.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -24,7 +24,7 @@ const NETWORKS = {
 };
 
 /** Publishes to a swarm that is active or idle, and returns the lead and what the target has received. */
-function start(seed, conditions, isScript, delayMs) {
+function start(seed, conditions, delayMs) {
   const random = new Random(seed);
   const answer = (id, input) => world.at(world.elapsedMs + 30, () => world.input(id, input));
   let leadMs;
@@ -50,7 +50,7 @@ function start(seed, conditions, isScript, delayMs) {
   const plan = { ...constantRate("load", RATE, SECONDS), start: { minAgents: 1, delayMs } };
   let run;
   const replied = (reply) => (run = reply.run.spec.id);
-  const published = isScript ? { ...plan, kind: "k6", hasCode: true, script: SCRIPT } : plan;
+  const published = { ...plan, kind: "k6", hasCode: true, script: SCRIPT };
   world.publish(random.pick(world.living()), published, replied, null, true);
   world.runFor(12_000);
   const { numbers, timesMs, duplicates } = world.target;
@@ -62,20 +62,19 @@ function start(seed, conditions, isScript, delayMs) {
 for (const [name, conditions] of Object.entries(NETWORKS))
   it(`a start in ${name} loses nothing by its lead`, () => {
     const faults = seedsOf("1-10", "1-300").flatMap((seed) => {
-      const isScript = seed % 2 === 0;
-      const quick = start(seed, conditions, isScript, 0);
+      const quick = start(seed, conditions, 0);
       const isWhole = quick.lost === 0 && quick.duplicates === 0 && quick.lateMs <= MAX_LATE_MS;
       if (isWhole) return [];
-      const full = start(seed, conditions, isScript, FULL_LEAD_MS);
+      const full = start(seed, conditions, FULL_LEAD_MS);
       const isWorse = quick.lost > full.lost || quick.duplicates > 0 || quick.lateMs > full.lateMs + MAX_LATE_MS;
       return isWorse ? [{ seed, quick, full }] : [];
     });
     assert.deepEqual(faults, []);
   });
 
-it("a plan and a script start within half of the full lead in a data centre", () => {
+it("a script starts within half of the full lead in a data centre", () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const { leadMs } = start(seed, {}, seed % 2 === 0, 0);
+    const { leadMs } = start(seed, {}, 0);
     assert.ok(leadMs < FULL_LEAD_MS / 2, `seed ${seed}: ${leadMs} ms`);
   }
 });

@@ -1,12 +1,12 @@
-// Decides how soon a run can start after a poll of the members.
+// Decides how soon a run can start after the poll that has found the members ready.
 //
 // Every member must have the start time before it comes, and must have left idle mode and gained a lease. That takes a
 // few trips across the swarm. The poll has just made one such trip there and back, with the delays of the network and of
 // busy members as they are now. So the lead is a multiple of its duration, and the full lead is for a swarm that is in trouble.
 
 import { QUICK_START } from "../limits.ts";
+import type { Deps, Gather } from "../results/coordinator.ts";
 import { count, isEmpty, isWithin } from "../view/bitset.ts";
-import type { Deps, Gather } from "./coordinator.ts";
 
 /** Returns Infinity if the poll says too little, because a member has not responded or is short of CPU. */
 export function leadAfter(
