@@ -1,7 +1,7 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
 import { COMPILED_PACKAGES } from "./own-files.ts";
-import { hasScriptFollowers, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
+import { hasScriptDependents, OWN_VUS_LEVEL } from "./schedule/vu-placement.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import { hasWindows } from "./syntax/thresholds.ts";
 import type { Plan } from "./types.ts";
@@ -31,7 +31,7 @@ const FEATURES: readonly Feature[] = [
     level: 9,
     isUsedBy: (plan) => plan.runsInSandbox === true && plan.observe?.url !== undefined,
   },
-  { name: "startAfter in a script", level: OWN_VUS_LEVEL, isUsedBy: hasScriptFollowers },
+  { name: "startAfter in a script", level: OWN_VUS_LEVEL, isUsedBy: hasScriptDependents },
   {
     name: "renewEvery in an Artillery file",
     level: 9,

@@ -13,7 +13,7 @@ import { hasLastingVus } from "../../node/plan/schedule/moving-vus.ts";
 import { poolsOf } from "../../node/plan/schedule/pools.ts";
 import { RangeTable } from "../../node/plan/schedule/range-table.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
-import { hasFollowers } from "../../node/plan/schedule/sequence.ts";
+import { hasDependents } from "../../node/plan/schedule/sequence.ts";
 import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
 import type { Executor, Plan } from "../../node/plan/types.ts";
 import type { SharedClock } from "../../node/timing/clock.ts";
@@ -156,7 +156,7 @@ export class Threads {
       },
       onCutShort: (leftMs) => target.cutShort(leftMs),
       onToken: plan.renewEveryMs === undefined ? null : (data, atMs) => target.tokens.push({ data, atMs }),
-      onRun: isLasting || hasFollowers(plan) || threading?.notesSpans ? onRun : null,
+      onRun: isLasting || hasDependents(plan) || threading?.notesSpans ? onRun : null,
     };
     return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release: () => {} };
   }

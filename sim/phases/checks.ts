@@ -9,7 +9,7 @@ import type { Outcome } from "./run.ts";
 import { tokenViolationsOf } from "./tokens.ts";
 import type { Trial } from "./trial.ts";
 
-/** Without a fault, a follower starts within this time after its predecessors have ended, or within its `startTime` more. */
+/** Without a fault, a dependent starts within this time after its predecessors have ended, or within its `startTime` more. */
 const START_WITHIN_MS = 3000;
 /** An agreement among several agents takes at least this long. */
 const MIN_GAP_MS = 500;
@@ -28,15 +28,15 @@ export function violationsOf(trial: Trial, outcome: Outcome): string[] {
   if (summary === null || summary.endedAt === null) return ["the run has not ended"];
   return [
     ...(world.target.duplicates > 0 ? [`${world.target.duplicates} iterations ran twice`] : []),
-    ...trial.plan.scenarios.flatMap((scenario, index) => ofFollower(scenario, index, trial, outcome)),
+    ...trial.plan.scenarios.flatMap((scenario, index) => ofDependent(scenario, index, trial, outcome)),
     ...(trial.coresEach === undefined ? ofRenewals(trial, outcome) : []),
     ...(Number.isFinite(trial.login.tokenLifeMs) ? tokenViolationsOf(trial, outcome) : []),
   ];
 }
 
-function ofFollower(follower: Scenario, index: number, { plan, agents }: Trial, outcome: Outcome): string[] {
+function ofDependent(dependent: Scenario, index: number, { plan, agents }: Trial, outcome: Outcome): string[] {
   const { world, run, struck, startAtMs: runStartMs } = outcome;
-  const { name, after, executor } = follower;
+  const { name, after, executor } = dependent;
   if (after === undefined) return [];
   const summary = outcome.summary!;
   const { startSeconds, iterations } = summary.scenarios[name]!;

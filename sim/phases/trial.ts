@@ -58,7 +58,7 @@ export function trialOf(seed: number): Trial {
   };
 }
 
-/** Draws a short follower with a rate, and one fault just when its start is proposed or agreed. */
+/** Draws a short dependent with a rate, and one fault just when its start is proposed or agreed. */
 export function aimedTrialOf(seed: number): Trial {
   const random = new Random(seed ^ 0xa13);
   const trial = trialOf(seed);
@@ -84,8 +84,8 @@ export function leaverTrialOf(seed: number): Trial {
   const { coresEach: _coresEach, ...trial } = aimedTrialOf(seed);
   const [first, second] = trial.plan.scenarios as [Scenario, Scenario];
   const executor = { kind: "per-vu-iterations", vus: 2, iterations: 1, maxDurationMs: 40_000 } as const;
-  const { after: _after, ...follower } = { ...second, startTimeMs: 0 };
-  const written = [{ ...first, executor, startTimeMs: 0, gracefulStopMs: 30_000 }, follower];
+  const { after: _after, ...dependent } = { ...second, startTimeMs: 0 };
+  const written = [{ ...first, executor, startTimeMs: 0, gracefulStopMs: 30_000 }, dependent];
   const scenarios = inSequence(written, (name) => (name === "second" ? ["first"] : []));
   const leave: Fault = { kind: "leave", trigger: "start", afterMs: 500, isAimed: false, pick: random.next(), forMs: 0 };
   const plan = { ...trial.plan, ...longestOf(scenarios), scenarios };

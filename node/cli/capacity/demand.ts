@@ -3,7 +3,7 @@
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs, lastStartMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
-import { alongSequence, hasFollowers, predecessorsIn } from "../../plan/schedule/sequence.ts";
+import { alongSequence, hasDependents, predecessorsIn } from "../../plan/schedule/sequence.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
@@ -50,7 +50,7 @@ export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"
  * stages meet the stages of the scenarios that run by the clock, because a peak needs such a meeting.
  */
 function possibleTimings(plan: Plan): Plan[] {
-  if (!hasFollowers(plan)) return [plan];
+  if (!hasDependents(plan)) return [plan];
   const { byClock = [], following = [] } = Object.groupBy(withFixedEnds(plan, 0).scenarios, ({ after }) =>
     after === undefined ? "byClock" : "following",
   );

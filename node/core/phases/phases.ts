@@ -4,7 +4,7 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
-import { hasFollowers } from "../../plan/schedule/sequence.ts";
+import { hasDependents } from "../../plan/schedule/sequence.ts";
 import type { In } from "../events.ts";
 import type { Bitset, Frame, StartQuestion } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
@@ -221,7 +221,7 @@ export class Phases {
       if (admission.state === "refused") this.#reportRefusal(run, admission);
       this.#direct(run, nowMs);
       if (!needsPreparation(run.spec)) continue;
-      if (hasFollowers(run.spec.plan)) this.#order(runs.get(id)!, nowMs);
+      if (hasDependents(run.spec.plan)) this.#order(runs.get(id)!, nowMs);
       if (needsRenewals(run, nowMs)) this.#renew(runs.get(id)!, nowMs);
       if (admission.state === "accepted") this.#takePart(runs.get(id)!, nowMs);
     }

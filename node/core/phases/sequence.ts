@@ -1,6 +1,6 @@
-// Agrees on the start of each scenario with `startAfter` (a follower) in one run.
+// Agrees on the start of each scenario with `startAfter` (a dependent) in one run.
 //
-// Three things must hold. The follower may start only when no agent can send for its predecessors any more. It must get a
+// Three things must hold. The dependent may start only when no agent can send for its predecessors any more. It must get a
 // single start, because agents that count its arrivals from different instants would send some of them twice. And the start
 // must be known before it has passed, also if the agent that chose it is lost just then. One announcement cannot ensure
 // that: its author might be cut off at once, start alone, and the others would decide again. So there are these steps:
@@ -33,8 +33,8 @@ export interface Deps {
   hasEnded(run: RunRecord, scenario: number): boolean;
 }
 
-/** What this agent has done about one follower. */
-interface Follower {
+/** What this agent has done about one dependent. */
+interface Dependent {
   readonly poll: Poll;
   /** How often all members have said that the predecessors have ended, and how many starts this agent has proposed. */
   endedPolls: number;
@@ -46,7 +46,7 @@ interface Follower {
 
 export class Sequence {
   readonly #deps: Deps;
-  readonly #followers = new Map<number, Follower>();
+  readonly #dependents = new Map<number, Dependent>();
   #nextMs = NEVER;
 
   constructor(deps: Deps) {
@@ -61,9 +61,9 @@ export class Sequence {
     const { startTimeMs } = question;
     if (question.kind === "voted") return this.#mayBeAgreed(run, scenario, startTimeMs);
     if (proposal?.startTimeMs !== startTimeMs || !this.#mayVote(run, proposal, nowMs)) return false;
-    const follower = this.#follower(scenario);
-    if (follower.vote?.startTimeMs !== startTimeMs)
-      follower.vote = { startTimeMs, view: this.#deps.membership.agreement.view };
+    const dependent = this.#dependent(scenario);
+    if (dependent.vote?.startTimeMs !== startTimeMs)
+      dependent.vote = { startTimeMs, view: this.#deps.membership.agreement.view };
     return true;
   }
 
@@ -86,23 +86,23 @@ export class Sequence {
   }
 
   #awaitEnd(run: RunRecord, scenario: number, nowMs: number): ScenarioStart | null {
-    const follower = this.#follower(scenario);
+    const dependent = this.#dependent(scenario);
     if (!this.#havePredecessorsEnded(run, scenario, nowMs)) {
-      follower.poll.cancel();
-      follower.endedPolls = 0;
+      dependent.poll.cancel();
+      dependent.endedPolls = 0;
       return null;
     }
     while (this.#isUnanimous(run, { kind: "ended", scenario }, nowMs))
-      if (++follower.endedPolls >= 2) return this.#propose(run, scenario, nowMs);
+      if (++dependent.endedPolls >= 2) return this.#propose(run, scenario, nowMs);
     return null;
   }
 
   #askForVotes(run: RunRecord, proposal: ScenarioStart, nowMs: number): ScenarioStart | null {
     const { scenario, startTimeMs } = proposal;
-    const follower = this.#follower(scenario);
-    if (follower.asking?.startTimeMs !== startTimeMs)
-      follower.asking = { startTimeMs, fromMs: nowMs + this.#delayMs(run, proposal) };
-    const { fromMs } = follower.asking;
+    const dependent = this.#dependent(scenario);
+    if (dependent.asking?.startTimeMs !== startTimeMs)
+      dependent.asking = { startTimeMs, fromMs: nowMs + this.#delayMs(run, proposal) };
+    const { fromMs } = dependent.asking;
     this.#nextMs = Math.min(this.#nextMs, startMsOf(run) + startTimeMs, nowMs < fromMs ? fromMs : NEVER);
     if (nowMs < fromMs || !this.#mayVote(run, proposal, nowMs)) return null;
     const isQuorum = ({ view, yes }: Answers): boolean => view.isQuorum(view.setWhere((id) => yes.has(id)));
@@ -132,11 +132,11 @@ export class Sequence {
 
   #propose(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {
     const { delayMs, latestMs } = timedPlanOf(run).scenarios[scenario]!.after!;
-    const follower = this.#follower(scenario);
+    const dependent = this.#dependent(scenario);
     // The lead grows with each proposal and with a shortage of CPU, so that a swarm whose polls are slow reaches an agreement too.
-    follower.proposals = Math.min(SEQUENCE.maxLeads, follower.proposals + 1);
+    dependent.proposals = Math.min(SEQUENCE.maxLeads, dependent.proposals + 1);
     const pauseMs = proposalOf(run, scenario) === undefined ? delayMs : 0;
-    const leadMs = this.#deps.membership.agreement.slowdown.scale(follower.proposals * this.#leadMs(), "capped");
+    const leadMs = this.#deps.membership.agreement.slowdown.scale(dependent.proposals * this.#leadMs(), "capped");
     const atMs = nowMs - startMsOf(run) + Math.max(pauseMs, leadMs);
     return { scenario, startTimeMs: Math.floor(Math.min(latestMs, atMs)), author: this.#deps.membership.self };
   }
@@ -157,7 +157,7 @@ export class Sequence {
   #mayVote(run: RunRecord, { scenario, startTimeMs }: ScenarioStart, nowMs: number): boolean {
     if (hasOlderMembers(this.#deps.membership.agreement.view)) return true;
     const elapsedMs = nowMs - startMsOf(run);
-    const votedMs = this.#follower(scenario).vote?.startTimeMs ?? startTimeMs;
+    const votedMs = this.#dependent(scenario).vote?.startTimeMs ?? startTimeMs;
     // A vote binds until its start has passed, so that two proposals cannot both get a quorum.
     if (votedMs !== startTimeMs && elapsedMs < votedMs) return false;
     return elapsedMs < startTimeMs - SEQUENCE.minLeadFraction * this.#leadMs();
@@ -165,7 +165,7 @@ export class Sequence {
 
   /** A member that has marked the start says so itself. Only one that has left the view since the vote cannot. */
   #mayBeAgreed(run: RunRecord, scenario: number, startTimeMs: number): boolean {
-    const { vote } = this.#follower(scenario);
+    const { vote } = this.#dependent(scenario);
     if (proposalOf(run, scenario)?.isAgreed === true) return true;
     return vote?.startTimeMs === startTimeMs && vote.view !== this.#deps.membership.agreement.view;
   }
@@ -179,22 +179,22 @@ export class Sequence {
   }
 
   #ask(run: RunRecord, question: StartQuestion, areEnough: (all: Answers) => boolean, nowMs: number): Answers | null {
-    const { poll } = this.#follower(question.scenario);
+    const { poll } = this.#dependent(question.scenario);
     const answers = poll.ask(run, question, areEnough, nowMs);
     this.#nextMs = Math.min(this.#nextMs, poll.nextMs());
     return answers;
   }
 
   #isUnanimous(run: RunRecord, question: StartQuestion, nowMs: number): boolean {
-    const { poll } = this.#follower(question.scenario);
+    const { poll } = this.#dependent(question.scenario);
     const isUnanimous = poll.isUnanimous(run, question, nowMs);
     this.#nextMs = Math.min(this.#nextMs, poll.nextMs());
     return isUnanimous;
   }
 
-  #follower(scenario: number): Follower {
+  #dependent(scenario: number): Dependent {
     const { membership, results } = this.#deps;
-    return this.#followers.getOrInsertComputed(scenario, () => ({
+    return this.#dependents.getOrInsertComputed(scenario, () => ({
       poll: new Poll(membership, results),
       endedPolls: 0,
       proposals: 0,

@@ -1,7 +1,7 @@
 // Provides pure functions on the parts of a run record that concern its preparation, its setup and its teardown.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { hasFollowers } from "../../plan/schedule/sequence.ts";
+import { hasDependents } from "../../plan/schedule/sequence.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_ABSENCES } from "../limits.ts";
 import type { Absence, MemberId, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
@@ -15,7 +15,7 @@ const mayUseSecrets = new WeakMap<Plan, boolean>();
  * the starts of scenarios or its turn. A false match of `secret.` in the text is harmless, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
-  if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined || hasFollowers(plan)) return true;
+  if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined || hasDependents(plan)) return true;
   if (plan.start.queue) return true;
   return level !== undefined && mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
 }

@@ -1,6 +1,6 @@
 // Works out the times of scenarios with `startAfter`, whose start is not known before the run.
 //
-// Such a scenario is a *follower*, and those that it names are its *predecessors*. In a parsed plan, a follower's
+// Such a scenario is a *dependent*, and those that it names are its *predecessors*. In a parsed plan, a dependent's
 // `startTimeMs` is the planned end of its predecessors, which is good enough to describe and size the test. During a run,
 // `withStarts` gives the plan with the starts that the swarm has agreed on (core/phases/sequence.ts).
 
@@ -9,12 +9,12 @@ import { durationMs, executorDurationMs, latestEndMs } from "./duration.ts";
 import { hasFixedIterations } from "./iteration-shares.ts";
 
 /**
- * After its predecessors must have ended, a follower starts within this time, or loses its beginning like any scenario that
+ * After its predecessors must have ended, a dependent starts within this time, or loses its beginning like any scenario that
  * has no quorum. A lower value might end a short run while the swarm still replaces a lost agent.
  */
 export const AGREEMENT_SLACK_MS = 60_000;
 
-/** What is left of a predecessor ends this long before its follower, for clocks that differ. Every proposal has a longer lead. */
+/** What is left of a predecessor ends this long before its dependent, for clocks that differ. Every proposal has a longer lead. */
 const CUT_LEAD_MS = 100;
 
 /** For each scenario, its agreed start in milliseconds since the start of the run, or null. */
@@ -38,7 +38,7 @@ export function alongSequence<T>(
   return scenarios.map(({ name }) => visit(name));
 }
 
-/** Links followers to their predecessors, which `namesOf` lists. */
+/** Links dependents to their predecessors, which `namesOf` lists. */
 export function inSequence(written: readonly Scenario[], namesOf: (name: string) => readonly string[]): Scenario[] {
   return alongSequence(written, following, ({ name }) => namesOf(name));
 }
@@ -73,7 +73,7 @@ export function longestOf(scenarios: readonly Scenario[]): Pick<Plan, "longestMs
   return { longestMs: Math.max(...scenarios.map((one) => latestEndMs(one) - one.gracefulStopMs)) };
 }
 
-export function hasFollowers(plan: Plan): boolean {
+export function hasDependents(plan: Plan): boolean {
   return plan.longestMs !== undefined;
 }
 
@@ -96,11 +96,11 @@ export function isWaiting({ after }: Scenario): boolean {
 const timedPlans = new WeakMap<Plan, { readonly key: string; readonly plan: Plan }>();
 
 /**
- * Returns the plan with the agreed starts. A follower that still waits has the latest start that it can get, so that
+ * Returns the plan with the agreed starts. A dependent that still waits has the latest start that it can get, so that
  * nothing takes it to be under way. Equal arguments give the same object, because much is cached by plan.
  */
 export function withStarts(plan: Plan, starts: Starts = []): Plan {
-  if (!hasFollowers(plan)) return plan;
+  if (!hasDependents(plan)) return plan;
   const key = plan.scenarios.map((_, i) => starts[i] ?? "").join();
   if (timedPlans.get(plan)?.key !== key) timedPlans.set(plan, { key, plan: timed(plan, starts) });
   return timedPlans.get(plan)!.plan;
@@ -118,17 +118,17 @@ function timed(plan: Plan, starts: Starts): Plan {
     const latestMs = Math.max(...predecessors.map(latestEndMs)) + after.delayMs + AGREEMENT_SLACK_MS;
     return { ...scenario, startTimeMs: latestMs, after: { ...after, latestMs } };
   });
-  return { ...plan, scenarios: scenarios.map((one) => cutByFollowers(one, scenarios)) };
+  return { ...plan, scenarios: scenarios.map((one) => cutByDependents(one, scenarios)) };
 }
 
-/** An agent that was cut off may come back with iterations of a predecessor. They must not go on beside the follower. */
-function cutByFollowers(scenario: Scenario, all: readonly Scenario[]): Scenario {
-  const followers = all.filter(({ after }) => after?.isAgreed === true && after.names.includes(scenario.name));
-  if (followers.length === 0) return scenario;
-  return { ...scenario, cutAtMs: Math.min(...followers.map(({ startTimeMs }) => startTimeMs)) - CUT_LEAD_MS };
+/** An agent that was cut off may come back with iterations of a predecessor. They must not go on beside the dependent. */
+function cutByDependents(scenario: Scenario, all: readonly Scenario[]): Scenario {
+  const dependents = all.filter(({ after }) => after?.isAgreed === true && after.names.includes(scenario.name));
+  if (dependents.length === 0) return scenario;
+  return { ...scenario, cutAtMs: Math.min(...dependents.map(({ startTimeMs }) => startTimeMs)) - CUT_LEAD_MS };
 }
 
-/** Returns how long a run is now expected to last, if the followers that wait start when their predecessors should end. */
+/** Returns how long a run is now expected to last, if the dependents that wait start when their predecessors should end. */
 export function expectedDurationMs(plan: Plan, elapsedMs: number): number {
   if (!plan.scenarios.some(isWaiting)) return durationMs(plan);
   const endsMs = alongSequence<number>(plan.scenarios, (scenario, earlierEndsMs) => {

@@ -6,7 +6,7 @@
 // `stages[].maxVUs`, and JMeter's thread groups if they run in sequence or share state, so that their first threads share a JVM.
 
 import type { Plan, Scenario } from "../types.ts";
-import { hasFollowers } from "./sequence.ts";
+import { hasDependents } from "./sequence.ts";
 import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 import { firstPlaceInZones } from "./zone-stripes.ts";
@@ -34,12 +34,12 @@ export function planAtLevel(plan: Plan, level = 0): Plan {
 }
 
 /** Only a script's VU keeps its variables from one scenario to the next. */
-export function hasScriptFollowers(plan: Plan): boolean {
-  return plan.countsAsK6 === true && hasFollowers(plan);
+export function hasScriptDependents(plan: Plan): boolean {
+  return plan.countsAsK6 === true && hasDependents(plan);
 }
 
 function withOwnVus(plan: Plan): Plan {
-  if (!hasScriptFollowers(plan)) return plan;
+  if (!hasScriptDependents(plan)) return plan;
   const own = (one: Scenario): Scenario => (one.after ? { ...one, after: { ...one.after, hasOwnVus: true } } : one);
   return { ...plan, scenarios: plan.scenarios.map(own) };
 }

@@ -14,7 +14,7 @@ function check(trial) {
   assert.deepEqual(violationsOf(trial, outcome), [], JSON.stringify(outcome.struck));
 }
 
-// In seed 104, an agent comes back with iterations of a predecessor just as the follower starts. In seed 852, a
+// In seed 104, an agent comes back with iterations of a predecessor just as the dependent starts. In seed 852, a
 // higher rate becomes known after it has begun, and moves numbers that one thread has sent to another thread.
 for (const seed of seedsOf("1-30,104,852", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
 

@@ -34,7 +34,7 @@ const FAULTS = {
     /a token of|an expired token/,
   ],
   "the timeline has no renewals": ["phases/phases.ts", "...renewer.problems", "", "loginTrialOf", /no period covers/],
-  "a follower does not wait for a leaver": [
+  "a dependent does not wait for a leaver": [
     "phases/poll.ts",
     "untilMs + drainMs",
     "untilMs",

@@ -52,7 +52,7 @@ function readStartAfter(written: unknown, known: readonly string[]): Map<string,
   return new Map(entries);
 }
 
-/** A flag such as --scenario may have left out a predecessor. Its follower then waits for what that one would have. */
+/** A flag such as --scenario may have left out a predecessor. Its dependent then waits for what that one would have. */
 export function withStartAfter(scenarios: Entries, { startAfter }: OwnOptions, warn: Warn): Entries {
   return mapValues(scenarios, (scenario, name) => {
     const all = new Set(startAfter.get(name));
