@@ -142,7 +142,7 @@ Pushing 250 series with 50 native histograms every 5 s takes under 0.2 % of a co
 
 By default, Mimir accepts 600,000 samples a minute and Azure Monitor 1,000,000, which 200 agents can exceed.
 \`plan-capacity\` and \`up\` estimate what a swarm pushes. A longer \`--remote-write-interval\` lowers the samples, and
-\`--metrics-detail lean\` the series.
+\`--metrics-detail lean\` the series. Grafana Cloud's price includes one sample a minute for each series, and agents push twelve.
 
 If the receiver keeps responding with 429, an agent pushes less often and in less detail, and logs what to change. Totals and
 final counts stay exact. After five minutes without a 429, it sends everything again. Pushes with k6's names are never
