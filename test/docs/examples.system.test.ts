@@ -49,17 +49,32 @@ it("a user of examples/shop/artillery.yml logs in, searches and opens a product"
   assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 1, views: 1 });
 });
 
-it("the README's test prints what the README shows", async () => {
-  const blocks = blocksOf(read("README.md"));
-  const [script, sample] = ["js", "text"].map((wanted) => blocks.find(({ language }) => language === wanted).text);
+const README = read("README.md");
+const readmeBlocksOf = (wanted) => blocksOf(README).flatMap(({ language, text }) => (language === wanted ? text : []));
+
+function runReadmeTest(url) {
   const file = join(temporaryFolder(), "test.js");
-  writeFileSync(file, script.replace("http://127.0.0.1:8080", target.url));
-  const [, flags] = /`loadswarm run test\.js (.*?)`/.exec(read("README.md"));
-  const { code, stdout, stderr } = await loadswarm("run", file, ...flags.split(" "));
+  writeFileSync(file, readmeBlocksOf("js")[0].replace("http://127.0.0.1:8080", url));
+  const [, flags] = /`loadswarm run test\.js (.*?)`/.exec(README);
+  return loadswarm("run", file, ...flags.split(" "));
+}
+
+it("the README's test prints what the README shows", async () => {
+  const { code, stdout, stderr } = await runReadmeTest(target.url);
   assert.equal(code, 0, stdout + stderr);
   // A busy machine adds a doubt to the verdict, and takes the place of its count.
-  assert.deepEqual(missingLines(sample.replace(/held; .*/, "held; …"), stdout), [], stdout);
+  assert.deepEqual(missingLines(readmeBlocksOf("text")[0].replace(/held; .*/, "held; …"), stdout), [], stdout);
   assert.match(stdout, /0 out of 3000/);
+});
+
+it("the README's test fails as the README shows if the shop has errors", async (t) => {
+  const errorRate = Number(/`--error-rate (.*?)`/.exec(README)[1]);
+  const failing = await startTarget({ ...DEFAULT_OPTIONS, port: 0, errorRate });
+  t.after(() => failing.close());
+  const { code, stdout, stderr } = await runReadmeTest(failing.url);
+  assert.equal(code, 99, stdout + stderr);
+  const withoutCounts = (text) => text.replace(/\([\d.]+%\); \d+ of/, "");
+  assert.ok(withoutCounts(stdout).includes(withoutCounts(readmeBlocksOf("text")[1].trim())), stdout);
 });
 
 it("the README's commands for k6, Locust and Artillery each reach the target", LOCUST_2, async () => {
