@@ -3,10 +3,10 @@
 import { COMMON } from "../../node/cli/args/common-options.ts";
 import { VISIBLE_SPECS } from "../../node/cli/args/destination.ts";
 import { GROUPS, grouped } from "../../node/cli/args/groups.ts";
-import { defaultText, flagText, usageText } from "../../node/cli/args/help.ts";
+import { defaultText, usageText } from "../../node/cli/args/help.ts";
 import type { CommandSpec } from "../../node/cli/args/options.ts";
 import type { OptionSpec } from "../../node/loader/options/spec.ts";
-import { code, formatted, sentence, table } from "./markdown.ts";
+import { code, sentence } from "./markdown.ts";
 import { pageWith } from "./pages.ts";
 import { routeTable } from "./routes.ts";
 
@@ -40,13 +40,11 @@ function commandSection(name: string): string {
   const command = COMMANDS[name]!;
   const { own, groups } = grouped(command);
   const links = groups.map(([title]) => `[${shortTitle(title)}](options.md#${anchorOf(title)})`);
-  // The options of an agent are also set in a chart's values, by people who may not have the command and its help.
-  const flags = name === "agent" ? optionTable(own) : flagList(own);
   const usage = usageText(name, command).replace(" [OPTIONS]", "");
   return [
     `## loadswarm ${name}`,
     `${command.positionals.length === 0 ? "" : `${code(usage)}: `}${sentence(command.summary)}`,
-    ...(own.length === 0 ? [] : [flags]),
+    ...(own.length === 0 ? [] : [flagList(own)]),
     ...(links.length === 0 ? [] : [`Shared options: ${links.join(", ")}.`]),
   ].join("\n\n");
 }
@@ -61,15 +59,4 @@ function flagList(options: readonly OptionSpec[]): string {
     return code(fixed === null ? `--${option.name}` : `--${option.name}=${fixed}`) + markOf(option);
   });
   return flags.join(", ");
-}
-
-function optionTable(options: readonly OptionSpec[]): string {
-  const rows = options.map((option) => {
-    const fixed = defaultText(option);
-    return [
-      code(flagText(option)) + markOf(option),
-      formatted(option.help.replace("; - means stdout", "")) + (fixed === null ? "" : ` (default: ${code(fixed)})`),
-    ];
-  });
-  return table(["Flag", "Description"], rows);
 }

@@ -9,7 +9,7 @@ export function table(columns: readonly string[], rows: readonly (readonly strin
 }
 
 /** Formats the flags and URLs in a help text as code. What is code already is left alone. */
-export function formatted(text: string): string {
+function formatted(text: string): string {
   return text.replace(/`.*?`|(?:keygen )?--[a-z-]+|http:\/\/[^\s;]+/g, (part) => (part[0] === "`" ? part : code(part)));
 }
 

@@ -31,15 +31,12 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 - **Labels.** Pushed series also have the labels ${COMMON_LABEL_LIST}. \`job\` is \`loadswarm\`, and
   \`instance\` is the agent's \`--name\`. Names must be unique, or two agents write to the same series.
 - **Either push or scrape.** If one Prometheus does both, sums count everything twice. The dashboards expect the push.
-- **Versions.** An agent tries remote write 2.0 first. It falls back to 1.0 without losing a push.
-- **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`. If the receiver
-  reports that native histograms are disabled, the agent warns and switches to classic ones. Remote write 1.0 does not confirm what was stored, so set the option for a receiver that
-  drops native histograms without an error.
+- **Classic histograms** are kept per scenario. An agent switches to them if the receiver reports that native ones are
+  disabled. For a receiver that drops those in silence, set \`--remote-write-histograms classic\`.
 - **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver. It honours a
   \`Retry-After\` if it can still exit within 27 seconds.
 - **Redirects.** A push follows 307 and 308. Another host gets no credentials and no custom headers.
-- **k6's names.** \`--remote-write-names k6\` pushes [k6's series](k6-outputs.md#k6s-series-in-prometheus) in place of those
-  on this page, so that k6's dashboards work. \`both\` pushes both. The limits on this page apply to our own series only.
+- **[k6's series](k6-outputs.md#k6s-series-in-prometheus)** are outside the limits on this page.
 - **Slow receivers.** If the receiver cannot keep up, an agent skips pushes. The graphs get coarser, but no counts are lost.
 - **Outages.** An agent queues its pushes for 12 minutes (\`--remote-write-max-age\`) and sends them when the receiver is
   back.
@@ -69,8 +66,7 @@ HTTP to loopback, never go through a proxy. The load has [its own rules](protoco
 
 ## OpenTelemetry
 
-\`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. If the path does not end in \`/v1/metrics\`, the
-agent tries it with that ending first, and then without.
+\`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf.
 
 \`OTEL_EXPORTER_OTLP_ENDPOINT\` (without the flag), \`_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, \`_CERTIFICATE\`,
 \`_CLIENT_CERTIFICATE\` and \`_CLIENT_KEY\`, and their \`METRICS\` forms, work as in any exporter. So do \`OTEL_SERVICE_NAME\` and
@@ -82,7 +78,7 @@ Counts are cumulative from the start of the run, so the next export makes up for
 \`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\` exports deltas instead. Deltas that get no answer are logged and
 not sent again, because they may have been stored.
 
-The collector decides when the gauges of a departed agent expire. Prometheus 3 (tested with 3.9.1) accepts the export at
+Prometheus 3 (tested with 3.9.1) accepts the export at
 \`http://prometheus:9090/api/v1/otlp/v1/metrics\` and stores it under the names below.
 
 ## Queries
@@ -102,8 +98,7 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
 - **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
   and of its slowest in every five seconds. The latency panel shows them. Prometheus
   needs \`--enable-feature=exemplar-storage\`.
-- **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes. An agent that
-  leaves gracefully marks its series as stale.
+- **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes.
 
 ## Tags and custom metrics
 
@@ -151,7 +146,6 @@ reduced.
 
 const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = [
   ["Run metrics", RUN_METERS],
-  ["An agent's totals of a run", TOTAL_METERS],
   ["Swarm metrics, as each agent sees them", SWARM_METERS],
 ];
 
@@ -181,10 +175,11 @@ export function render(): string {
     ),
   );
   return `${INTRODUCTION}${tables.join("")}
-## Metrics for debugging an agent
+## Further metrics
 
 An agent's \`/metrics\` gives the type and the description of each.
 
+- **An agent's totals of a run:** ${namesOf(Object.values(TOTAL_METERS))}.
 - **Links and refused messages:** ${namesOf(Object.values(SWARM_METERS).filter(isOfLinks))}.
 - **The process and its exports:** ${namesOf(Object.values(HEALTH_METERS))}.
 `;

@@ -16,6 +16,13 @@ const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typ
 /** A type that has all members of one of these is written as that type and its further members. */
 const BASES = [PARTS.STEP, PARTS.PART, PARTS.REGRESSION, PARTS.ADDED_DELAY];
 
+/** The command and the console make their verdicts and reports from these. A user needs only their types. */
+const FOR_REPORTS = new Set(
+  `script hasCode endsWithinSeconds members rateCeiling unsetVariables unsetLibraryVariables unsentVariables
+  mayLackVariables missedFiles missedImports tablesAtSeconds wholeRun throwingFlows artillery artilleryAfterWarmUp
+  vuGroups unjudged seriesOmitted recent recentOmitted`.split(/\s+/),
+);
+
 const keyOf = (name, schema) => (schema.type === "exact_optional" ? `${name}?` : name);
 const typeOf = (schema) => NAMES.get(schema) ?? shapeOf(schema);
 
@@ -61,7 +68,7 @@ export function render(): string {
   const comments = new Map(source.matchAll(COMMENTED_FIELD).map(([, comment, name]) => [name, comment]));
   const fields = Object.entries(SUMMARY.entries).map(([name, schema]) => [
     code(keyOf(name, schema)),
-    `${code(typeOf(schema))} ${textOf(comments.get(name))}`.trim(),
+    `${code(typeOf(schema))} ${FOR_REPORTS.has(name) ? "" : textOf(comments.get(name))}`.trim(),
   ]);
   // Fields that have the same type and no comment share a row.
   const rows = [...Map.groupBy(fields, ([, content]) => content)].map(([content, all]) => [
