@@ -41,6 +41,8 @@ const PYTHON = "(python)";
 export interface Package {
   readonly name: string;
   readonly version: string;
+  /** This is a later patch release if `version` has no wheel for the agents. */
+  readonly sentVersion: string;
   /**
    * The agents use their own version of what `locust` needs, and of a `kept` package. An `overlapping` one has modules of
    * the former under another name. An `unsuitable` one does not support their Python. An `unwanted` one was not imported,
@@ -79,7 +81,7 @@ interface Comparison {
 export interface UserPython extends Pick<Inspection, "imports"> {
   readonly env: Variables;
   readonly maxBytes?: number | undefined;
-  /** Receives a line for each wheel that is downloaded. */
+  /** Receives a line for each wheel that is downloaded, and for each that has another version than the user's. */
   readonly note?: ((text: string) => void) | undefined;
 }
 
@@ -119,6 +121,9 @@ export async function withPackages(
   const sent = isWhole ? able : able.filter(({ isImported }) => isImported);
   const excess = excessOf(loaded, sent, archives, maxBytes);
   if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, imageHint);
+  for (const { name, version, sentVersion } of sent)
+    if (sentVersion !== version)
+      note?.(`The agents get ${name} ${sentVersion}, because your ${version} has no wheel for their Python`);
   const unsent = packages.filter((each) => !sent.includes(each));
   const unsentFiles = [...looseFiles, ...sent.flatMap(dataOf)];
   for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, unsentFiles, ofAgents)])
@@ -247,7 +252,7 @@ function contentOf(each: Package): (readonly [string, Uint8Array])[] {
 /** Lists what goes into the archive of a compiled package. By its description an agent checks that it can run it. */
 function entriesOf(each: Package): (readonly [string, string | Uint8Array])[] {
   const tops = [...new Set(each.files.map(([name]) => name.split(/[./]/)[0]!))].filter((top) => /^\w+$/.test(top));
-  const description: Description = { title: titleOf(each), tags: each.tags!, modules: tops };
+  const description: Description = { title: `${each.name} ${each.sentVersion}`, tags: each.tags!, modules: tops };
   return [...each.files, ...recordOf(each), [`${DESCRIPTIONS}/${each.name}`, Buffer.from(JSON.stringify(description))]];
 }
 

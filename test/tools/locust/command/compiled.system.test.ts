@@ -44,6 +44,8 @@ const cwd = folderWith({
   "crash.py": fileWith("import quick", "quick.crash()"),
   "builds.py": fileWith("import cv2, psycopg, psycopg2", '"/" + "/".join([cv2.BUILD, psycopg.BUILD, psycopg2.BUILD])'),
   "unloadable.py": fileWith("import linked", '"/"'),
+  "later.py": fileWith("import patched", '"/" + patched.VERSION'),
+  "pinned.py": fileWith("import minor, pinning", '"/"'),
   "lacking.py": fileWith("import older", '"/"'),
 });
 
@@ -136,6 +138,39 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     ]);
     const result = await run("builds.py", { python: virtualPythonIn(folder) });
     assert.deepEqual([result.code, result.received], [0, twice("/headless/binary/binary")], result.output);
+  });
+
+  /** Installs packages for Python 3.8, of which the index knows nothing. */
+  function installedApart(packages) {
+    const folder = folderWith({});
+    buildWheels(LOCUST_1.python, folder, packages);
+    install(LOCUST_1.python, folder, `${folder}/site-packages`, ...packages.map(({ name }) => name));
+    return { PYTHONPATH: `${folder}/site-packages`, XDG_CACHE_HOME: folder };
+  }
+  const release = (name, version) => ({ name, version, code: `VERSION = "${version}"\n` });
+
+  it("get the next patch release that has a wheel, which each run says", async () => {
+    const env = installedApart([release("patched", "2.2.2")]);
+    const releases = ["2.2.1", "2.2.4", "2.2.5", "2.2.10", "2.3.0"].map((each) => release("patched", each));
+    buildWheels(LOCUST_2.python, wheels, releases);
+    for (const isFirst of [true, false]) {
+      const { code, received, output } = await run("later.py", env);
+      assert.deepEqual([code, received, index.requested.includes("patched")], [0, twice("/2.2.4"), isFirst], output);
+      assert.match(output, /The agents get patched 2\.2\.4, because your 2\.2\.2 has no wheel/);
+    }
+  });
+
+  it("get neither another minor version nor a patch release that a library excludes", async () => {
+    const pinning = { name: "pinning", tag: "py3-none-any", fields: "Requires-Dist: core (==1.0.0)\n" };
+    const env = installedApart([
+      release("minor", "1.26.4"),
+      release("core", "1.0.0"),
+      { ...pinning, code: "import core" },
+    ]);
+    buildWheels(LOCUST_2.python, wheels, [release("minor", "1.27.0"), release("core", "1.0.1")]);
+    const { code, received, output } = await run("pinned.py", env);
+    assert.deepEqual([code, received], [104, []], output);
+    assert.match(output, /lack core 1\.0\.0, minor 1\.26\.4, each of which has no wheel/);
   });
 
   it("get no load for a package without a wheel, or if the index cannot be reached", async () => {

@@ -12,17 +12,18 @@ import json, os, platform, sys, zipfile
 from markupsafe import _speedups
 for job in json.loads(sys.argv[2]):
     name, abi = job["name"], "cp%d%d" % sys.version_info[:2]
+    version = job.get("version", "1.0")
     tag = job.get("tag") or f"{abi}-{abi}-manylinux_2_17_{platform.machine()}"
-    info, files = f"{name}-1.0.dist-info", dict(job.get("files", {}))
+    info, files = f"{name}-{version}.dist-info", dict(job.get("files", {}))
     module = job.get("module", name)
     files[f"{module}/__init__.py"] = job.get("code", "")
     if not tag.endswith("-any"):
         files[f"{module}/__init__.py"] = "from . import _speedups\\n" + job.get("code", "")
         files[f"{module}/{os.path.basename(_speedups.__file__)}"] = open(_speedups.__file__, "rb").read()
-    files[f"{info}/METADATA"] = f"Metadata-Version: 2.1\\nName: {name}\\nVersion: 1.0\\n" + job.get("fields", "")
+    files[f"{info}/METADATA"] = f"Metadata-Version: 2.1\\nName: {name}\\nVersion: {version}\\n" + job.get("fields", "")
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\\nRoot-Is-Purelib: false\\nTag: {tag}\\n"
     files[f"{info}/RECORD"] = "".join(f"{each},,\\n" for each in [*files, f"{info}/RECORD"])
-    with zipfile.ZipFile(f"{sys.argv[1]}/{name}-1.0-{tag}.whl", "w") as wheel:
+    with zipfile.ZipFile(f"{sys.argv[1]}/{name}-{version}-{tag}.whl", "w") as wheel:
         for path, content in files.items():
             entry = zipfile.ZipInfo(path)
             entry.external_attr = (0o100755 if path.endswith(".sh") else 0o100644) << 16

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import Container, Iterable
 
 from .installation import Package
-from .platforms import Platform, own_markers
+from .platforms import Platform, accepts, own_markers
 from .wheels import NoWheelError, Wheels
 
 #: A library may import a package only during the load, as SQLAlchemy does with a driver. So those that nothing has
@@ -41,8 +41,8 @@ def _smallest(packages: Iterable[Package], max_bytes: int) -> list[Package]:
 
 
 class Compiled:
-    def __init__(self, platform: Platform, wheels: Wheels) -> None:
-        self._platform, self._wheels = platform, wheels
+    def __init__(self, platform: Platform, wheels: Wheels, installed: Iterable[Package]) -> None:
+        self._platform, self._wheels, self._installed = platform, wheels, list(installed)
         #: Maps each package that can travel to the one whose files are sent.
         self.found: dict[Package, Package] = {}
         #: Says why each of the others cannot.
@@ -60,17 +60,32 @@ class Compiled:
 
     def _find_one(self, package: Package) -> None:
         try:
-            if package.name in _SELF_CONTAINED and (other := self._of_release(_SELF_CONTAINED[package.name], package)):
+            if package.name in _SELF_CONTAINED and (other := self._self_contained(package)):
                 self.found[package] = other
             elif self._fits(package):
                 self.found[package] = package
             elif package.is_from_index:
-                self.found[package] = self._wheels.get(package.name, f"=={package.version}", package.installer)
+                self.found[package] = self._nearest(package.name, package)
             else:
                 # A package of that name on an index may be a stranger's.
                 raise NoWheelError(f"is no wheel for {self._platform.title}, and was not installed from an index")
         except NoWheelError as error:
             self.reasons[package] = str(error)
+
+    def _nearest(self, name: str, package: Package) -> Package:
+        """Gets the wheel `name` in the version of `package`, or in a patch release that the other libraries accept."""
+        # pydantic, for example, works with only one version of its core. The user's own project pins for other reasons.
+        libraries = (each for each in self._installed if each.is_from_index)
+        required = (each for library in libraries for each in library.requirements(None, self._platform.markers))
+        limits = {each.specifier for each in required if each.name == package.name and "@" not in each.specifier}
+        # An extra that is not in use may ask for quite another version.
+        limits = {each for each in limits if each and accepts(each, package.version)}
+        return self._wheels.nearest(name, package.version, limits, package.installer)
+
+    def _self_contained(self, package: Package) -> Package | None:
+        with suppress(NoWheelError):
+            return self._nearest(_SELF_CONTAINED[package.name], package) if package.is_from_index else None
+        return None
 
     def _of_release(self, name: str, package: Package) -> Package | None:
         """Gets the wheel `name` that was released together with `package`, if the index has it."""

@@ -129,7 +129,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     suitable = {each for each in others if accepts(each.python, theirs[PYTHON])}
     compiled = None
     if platform:
-        compiled = Compiled(platform, Wheels(platform, job["cache"]))
+        compiled = Compiled(platform, Wheels(platform, job["cache"]), here.by_name.values())
         candidates = {each for each in ((wanted | in_environment) & suitable) - fixed if each.is_compiled}
         candidates = {each for each in candidates if each.name not in reserved and not each.modules & reserved_modules}
         compiled.find(candidates, imported, job["maxCompiledBytes"])
@@ -195,6 +195,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
         {
             "name": package.name,
             "version": package.version,
+            "sentVersion": found.get(package, package).version,
             "state": state,
             "python": package.python,
             "isImported": package in imported,

@@ -14,6 +14,7 @@ import time
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
+from typing import Iterable
 
 from .installation import Installation, Package
 from .platforms import Platform
@@ -26,6 +27,8 @@ SILENCE_SECONDS = 15
 DOWNLOAD_SECONDS = 600
 #: uv knows only these versions of glibc 2.
 _GLIBC_OF_UV = (*range(40, 30, -1), 28, 17)
+#: Matches a final release, and its minor version. A local version such as 2.1.0+cpu is a build that no other replaces.
+_RELEASE = re.compile(r"(\d+\.\d+)(\.\d+)*(\.post\d+)?")
 
 
 class NoWheelError(Exception):
@@ -37,6 +40,11 @@ def _has_pip(python: str) -> bool:
     with suppress(OSError):
         return subprocess.run([python, "-m", "pip", "--version"], capture_output=True).returncode == 0
     return False
+
+
+def _patch_of(version: str) -> int:
+    match = re.match(r"\d+\.\d+\.(\d+)", version)
+    return int(match[1]) if match else 0
 
 
 def _platform_for_uv(platform: Platform) -> str:
@@ -73,14 +81,16 @@ class Wheels:
             return "uv", [uv, "pip", *common, *of_uv]
         raise NoWheelError(f"needs a wheel for {self._platform.title}, and this machine has neither pip nor uv")
 
-    def get(self, name: str, specifier: str, installer: str) -> Package:
-        """Returns the package that a requirement names. Raises NoWheelError."""
+    def _folder_of(self, name: str, specifier: str) -> Path:
         # A specifier may have characters that a file's name cannot have.
-        entry = f"{name}-{hashlib.sha256(specifier.encode()).hexdigest()[:12]}"
-        folder = self._cache / self._platform.best_tag / entry
+        return self._cache / self._platform.best_tag / f"{name}-{hashlib.sha256(specifier.encode()).hexdigest()[:12]}"
+
+    def get(self, name: str, specifier: str, installer: str, is_shown: bool = True) -> Package:
+        """Returns the package that a requirement names. Raises NoWheelError."""
+        folder = self._folder_of(name, specifier)
         try:
             if not folder.is_dir():
-                self._download(name + specifier, folder, installer)
+                self._download(name + specifier, folder, installer, is_shown)
             os.utime(folder)
         except OSError as error:
             raise NoWheelError(f"needs a wheel, which cannot be stored in {self._cache}: {error.strerror}") from None
@@ -88,10 +98,43 @@ class Wheels:
             return package
         raise NoWheelError(f"has a damaged wheel, so remove {folder}")
 
-    def _download(self, requirement: str, folder: Path, installer: str) -> None:
+    def nearest(self, name: str, version: str, limits: Iterable[str], installer: str) -> Package:
+        """Returns `version`, or else the next patch release that has a wheel and meets the specifiers `limits`."""
+        release = _RELEASE.fullmatch(version)
+        if not release:
+            return self.get(name, f"=={version}", installer)
+        later = ",".join([f">{version}", f"=={release[1]}.*", *sorted(limits)])
+        # The cache keeps the result of the search under this key, so that a second run asks no index.
+        key = f"nearest{later}"
+        if not self._folder_of(name, key).is_dir() or self._folder_of(name, f"=={version}").is_dir():
+            try:
+                return self.get(name, f"=={version}", installer)
+            except NoWheelError as error:
+                try:
+                    found = self._earliest(name, later, release[1], _patch_of(version), installer)
+                except NoWheelError:
+                    raise error from None
+            # Another command may have stored the same wheel meanwhile.
+            with suppress(OSError):
+                os.rename(found.root, self._folder_of(name, key))
+        return self.get(name, key, installer)
+
+    def _earliest(self, name: str, specifier: str, minor: str, lowest: int, installer: str) -> Package:
+        """pip only gets the latest version that a specifier allows, so this halves the range of patch releases."""
+        best = self.get(name, specifier, installer, is_shown=False)
+        while lowest < _patch_of(best.version):
+            middle = (lowest + _patch_of(best.version) + 1) // 2
+            try:
+                best = self.get(name, f"{specifier},<{minor}.{middle}", installer, is_shown=False)
+            except NoWheelError:
+                lowest = middle
+        return best
+
+    def _download(self, requirement: str, folder: Path, installer: str, is_shown: bool) -> None:
         tool, command = self._tool(installer)
-        # One write keeps the lines of several threads apart.
-        sys.stdout.write(f"Getting {re.sub('==', ' ', requirement)} for {self._platform.title} with {tool}\n")
+        if is_shown:
+            # One write keeps the lines of several threads apart.
+            sys.stdout.write(f"Getting {re.sub('==', ' ', requirement)} for {self._platform.title} with {tool}\n")
         folder.parent.mkdir(parents=True, exist_ok=True)
         # What the tool prints may hold the password or token of an index, so it goes to a file and not to the terminal.
         log = folder.with_suffix(".log")
