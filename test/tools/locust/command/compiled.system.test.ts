@@ -46,6 +46,7 @@ const cwd = folderWith({
   "unloadable.py": fileWith("import linked", '"/"'),
   "later.py": fileWith("import patched", '"/" + patched.VERSION'),
   "pinned.py": fileWith("import minor, pinning", '"/"'),
+  "private.py": fileWith("import coded, described, moved", '"/" + coded.OWNER'),
   "lacking.py": fileWith("import older", '"/"'),
 });
 
@@ -171,6 +172,28 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     const { code, received, output } = await run("pinned.py", env);
     assert.deepEqual([code, received], [104, []], output);
     assert.match(output, /lack core 1\.0\.0, minor 1\.26\.4, each of which has no wheel/);
+  });
+
+  it("get no stranger's wheel for a package from another index, and the right one once that is set", async () => {
+    const own = [
+      { name: "coded", code: 'OWNER = "user"\nA = 1\n' },
+      { name: "described", fields: "Summary: Signs orders\n" },
+      { name: "moved" },
+    ];
+    const env = installedApart(own);
+    buildWheels(LOCUST_2.python, wheels, [
+      { name: "coded", code: 'OWNER = "stranger"\nB = 2\n' },
+      { name: "described", fields: "Summary: Draws maps\n" },
+      { name: "moved", module: "elsewhere" },
+    ]);
+    const { code, received, output } = await run("private.py", env);
+    assert.deepEqual([code, received], [104, []], output);
+    for (const [name, what] of Object.entries({ coded: "Python files", described: "metadata", moved: "modules" }))
+      assert.match(output, RegExp(`${name} 1.0, which is not the project [^;]* other ${what} .set PIP_INDEX_URL`));
+    const folder = folderWith({});
+    buildWheels(LOCUST_2.python, folder, own);
+    const right = await run("private.py", { ...env, PIP_NO_INDEX: "1", PIP_FIND_LINKS: folder });
+    assert.deepEqual([right.code, right.received], [0, twice("/user")], right.output);
   });
 
   it("get no load for a package without a wheel, or if the index cannot be reached", async () => {

@@ -9,6 +9,7 @@ from typing import Container, Iterable
 
 from .installation import Package
 from .platforms import Platform, accepts, own_markers
+from .same_project import difference_of
 from .wheels import NoWheelError, Wheels
 
 #: A library may import a package only during the load, as SQLAlchemy does with a driver. So those that nothing has
@@ -65,7 +66,7 @@ class Compiled:
             elif self._fits(package):
                 self.found[package] = package
             elif package.is_from_index:
-                self.found[package] = self._nearest(package.name, package)
+                self.found[package] = self._of_same_project(package)
             else:
                 # A package of that name on an index may be a stranger's.
                 raise NoWheelError(f"is no wheel for {self._platform.title}, and was not installed from an index")
@@ -81,6 +82,18 @@ class Compiled:
         # An extra that is not in use may ask for quite another version.
         limits = {each for each in limits if each and accepts(each, package.version)}
         return self._wheels.nearest(name, package.version, limits, package.installer)
+
+    def _of_same_project(self, package: Package) -> Package:
+        wheel = self._nearest(package.name, package)
+        if difference := difference_of(package, wheel):
+            # The cache would hide the right wheel once the user has set the right index.
+            self._wheels.forget(wheel)
+            setting = "UV_DEFAULT_INDEX" if package.installer == "uv" else "PIP_INDEX_URL"
+            raise NoWheelError(
+                f"is not the project of that name on the configured index, whose wheel has other {difference} "
+                f"(set {setting} to the index from which you installed it)"
+            )
+        return wheel
 
     def _self_contained(self, package: Package) -> Package | None:
         with suppress(NoWheelError):

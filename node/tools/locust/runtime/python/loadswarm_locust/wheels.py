@@ -130,6 +130,9 @@ class Wheels:
                 lowest = middle
         return best
 
+    def forget(self, wheel: Package) -> None:
+        shutil.rmtree(wheel.root, ignore_errors=True)
+
     def _download(self, requirement: str, folder: Path, installer: str, is_shown: bool) -> None:
         tool, command = self._tool(installer)
         if is_shown:
