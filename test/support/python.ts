@@ -20,6 +20,11 @@ export const WITH_USER_PACKAGES = {
     LOCUST_2.skip ||
     (!existsSync(USER_PACKAGES) && !process.env["CI"] && `${USER_PACKAGES} is missing (see .ci/install)`),
 };
+/** This folder has pandas and NumPy for the Python of `LOCUST_2`. */
+export const PANDAS_FOLDER = join(homedir(), ".cache/loadswarm-locust-pandas/site-packages");
+export const WITH_PANDAS = {
+  skip: !existsSync(PANDAS_FOLDER) && !process.env["CI"] && `${PANDAS_FOLDER} is missing (see .ci/install)`,
+};
 /** This folder has the program uv. */
 export const UV_FOLDER = join(homedir(), ".cache/loadswarm-locust-uv/bin");
 export const WITH_UV = {

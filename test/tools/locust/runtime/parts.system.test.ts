@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { it } from "node:test";
 import { promisify } from "node:util";
-import { LOCUST_1, LOCUST_2 } from "../../../support/python.ts";
+import { LOCUST_1, LOCUST_2, PANDAS_FOLDER, WITH_PANDAS } from "../../../support/python.ts";
 import { folderWith } from "../command/support.ts";
 
 const env = { PYTHONPATH: join(import.meta.dirname, "../../../../node/tools/locust/runtime/python") };
@@ -24,6 +24,11 @@ for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
     const { stdout } = await run(locust.python, "removing.py", folderWith({}));
     assert.deepEqual(JSON.parse(stdout), ["lacking"]);
   });
+
+it("names the tables of pandas and NumPy that have changed, and none that was only read", WITH_PANDAS, async () => {
+  const { stdout } = await run(LOCUST_2.python, "tables.py", PANDAS_FOLDER);
+  assert.deepEqual(JSON.parse(stdout), ["array", "cell", "column", "inner", "rows", "series", "shorter"]);
+});
 
 it("hands out each iteration once, and reads Requires-Python as pip does", LOCUST_2, async () => {
   await assert.doesNotReject(run(LOCUST_2.python, "budget.py"));

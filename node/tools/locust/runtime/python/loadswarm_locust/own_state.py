@@ -45,6 +45,11 @@ def _members(holder: Any) -> Iterator[tuple[str, Any]]:
     return ((key, value) for key, value in items if not key.startswith(("__", "_abc_")))
 
 
+def _is_of(value: Any, module: str, name: str) -> bool:
+    """Tests for a class of a library without importing that."""
+    return issubclass(type(value), getattr(sys.modules.get(module), name, ()))
+
+
 def _is_ignored(value: Any) -> bool:
     kind = type(value)
     if issubclass(kind, (*_MACHINERY, type)) or _LOCK.match(f"{kind.__module__}.{kind.__name__}"):
@@ -57,6 +62,9 @@ def _is_ignored(value: Any) -> bool:
     if issubclass(kind, io.IOBase):
         # What a test writes comes back from all agents.
         return not value.closed and not value.readable()
+    # These hold only what pandas has derived from a table, and fill their caches when they are read.
+    if _is_of(value, "pandas", "Index") or _is_of(value, "pandas.core.groupby", "GroupBy"):
+        return True
     return any(str(each.__module__).split(".")[0] == "locust" for each in kind.__mro__)
 
 
@@ -75,9 +83,25 @@ def _ends(items: Any) -> list[Any]:
     return [*itertools.islice(items, MAX_ITEMS), *itertools.islice(last, MAX_ITEMS)]
 
 
+def _state_of_table(table: Any) -> tuple[Any, list[Any]]:
+    """Reading a table of NumPy or pandas fills caches inside it, so only its shape and the cells at its ends count."""
+    if _is_of(table, "numpy", "ndarray"):
+        ends = [table.flat[:MAX_ITEMS], table.flat[-MAX_ITEMS:]]
+    else:
+        columns = (slice(MAX_ITEMS),) * (table.ndim - 1)
+        rows = (slice(MAX_ITEMS), slice(-MAX_ITEMS, None))
+        ends = [table.iloc[(each, *columns)].to_numpy().ravel() for each in rows]
+    cells = [cell for end in ends for cell in end.tolist()]
+    # Other cells, such as times, are new objects at each reading.
+    values = tuple(cell for cell in cells if type(cell) in _VALUES and cell == cell)
+    return (table.shape, values), [cell for cell in cells if type(cell) in (list, dict, set)]
+
+
 def _state_of(value: Any) -> tuple[Any, list[Any]]:
-    """Returns an object's own state and the objects that it holds. It runs no code of the object's class."""
+    """Returns an object's own state and the objects that it holds. Except for a table, it runs no code of its class."""
     kind = type(value)
+    if _is_of(value, "numpy", "ndarray") or _is_of(value, "pandas", "DataFrame") or _is_of(value, "pandas", "Series"):
+        return _state_of_table(value)
     if kind in (list, tuple, set, frozenset):
         return len(value), _ends(value)
     if kind is dict:
