@@ -8,6 +8,12 @@ import { describesMachine, type Variables } from "./environment.ts";
 const MAX_SETTINGS_BYTES = 64 * 1024;
 /** Matches the start of several names, as in `startsWith("SHOP_")` or `/^SHOP_/`. */
 const PREFIX = /(?<=["'`^])[A-Z][A-Z\d_]+_(?!\w)/g;
+/** Matches the end of a name that the code puts together, as in `stage + "_URL"` or `${stage}_URL`. */
+const SUFFIX = /(?<=["'`}])_[A-Z][A-Z\d_]+(?!\w)/g;
+/** Code that matches this may read `BASE_URL` as `base_url` or `baseUrl`. */
+const CHANGES_CASE = /\bto(?:Lower|Upper)Case\b|\b(?:camel|snake)Case\b/;
+
+const folded = (name: string): string => name.replaceAll("_", "").toLowerCase();
 
 export interface Watch {
   /** The variables that the code has from the start. */
@@ -72,10 +78,18 @@ export class WatchedEnv {
     // In "first\nSECOND", the letter of the escape is no part of the word.
     const words = new Set(`${text} ${text.replace(/\\[nrt]/g, " ")}`.match(/\w+/g));
     const prefixes = [...new Set(text.match(PREFIX))];
+    const suffixes = [...new Set(text.match(SUFFIX))];
+    const foldedWords = new Set(CHANGES_CASE.test(this.#watch.code) ? words.values().map(folded) : []);
+    const isWord = (part: string): boolean => words.has(part) || foldedWords.has(folded(part));
+    // A name of one word, such as TOKEN, would match in lower case by chance.
+    const isNamed = (name: string): boolean =>
+      (name.includes("_") ? isWord(name) : words.has(name)) ||
+      prefixes.some((prefix) => name.startsWith(prefix)) ||
+      suffixes.some((suffix) => name.endsWith(suffix) && isWord(name.slice(0, -suffix.length)));
     for (const name of Object.keys(system)) {
       // A shell sets `_` to the path of the command, and code has that word for other reasons.
       if (name === "_" || (isShared && describesMachine(name))) continue;
-      if (words.has(name) || prefixes.some((prefix) => name.startsWith(prefix))) this.#with(name);
+      if (isNamed(name)) this.#with(name);
     }
   }
 }

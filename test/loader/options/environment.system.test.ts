@@ -10,7 +10,14 @@ import { IS_NIGHTLY } from "../../support/nightly.ts";
 import { LOCUST_2 } from "../../support/python.ts";
 
 const WANTED = { SHOP_URL: "wanted", tenant: "blue" };
-const SHELL = { ...WANTED, PATH: process.env.PATH, CLOUD_SECRET: "s", URL_OF_SHOP: "s", LOADSWARM_TOKEN: "s" };
+const SHELL = {
+  ...WANTED,
+  PATH: process.env.PATH,
+  CLOUD_SECRET: "s",
+  SECRET: "s",
+  URL_OF_SHOP: "s",
+  LOADSWARM_TOKEN: "s",
+};
 const FILES = {
   "defaults.json": '{ "SHOP_URL": "fallback", "tenant": "none" }',
   "node_modules/schema/index.js": `require("node:os");
@@ -69,6 +76,14 @@ for (const [name, filesOf] of Object.entries({ "k6.js": ofK6, "test.yml": ofArti
       assert.deepEqual(await sentWith(name, filesOf("", "use({ SHOP_URL: ENV.tenant })")), { tenant: "blue" }));
   });
 
+for (const code of [
+  "use(Object.fromEntries(Object.entries(ENV).map(([k, v]) => [k.toLowerCase(), v])).shop_url, 'tenant', 'secret')",
+  "use(Object.keys(ENV).map((name) => use.camelCase(name)), 'shopUrl', 'tenant')",
+  "const all = { ...ENV }; for (const each of ['shop']) use(all[`${each.toUpperCase()}_URL`], all.tenant, '_SECRET')",
+])
+  it(`a script gets those whose name it converts or puts together: ${code}`, async () =>
+    assert.deepEqual(await sentWith("k6.js", ofK6("", code)), WANTED));
+
 for (const head of [
   "const { env } = process",
   'const { env } = require("node:process")',
@@ -97,6 +112,8 @@ describe("a locustfile gets the variables that it names, and no others", { skip:
     "config = types.SimpleNamespace(**os.environ); print(config.SHOP_URL, config.tenant)",
     'print("{SHOP_URL}/{tenant}".format(**os.environ))',
     'print(os.path.expandvars("$SHOP_URL/${tenant}"))',
+    'print({k.lower(): v for k, v in os.environ.items()}["shop_url"], "tenant", "secret")',
+    'print([dict(os.environ)[f"{each.upper()}_URL"] for each in ["shop"]], "tenant", "_SECRET")',
     "print({**DEFAULTS, **os.environ.copy()})",
   ])
     it(code, async () => {

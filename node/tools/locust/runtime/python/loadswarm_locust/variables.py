@@ -111,11 +111,28 @@ class Reads:
         guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if is_computed else set()
         # A copy of the variables is read by names in any form, such as attributes, keywords or parts of a format.
         if is_computed:
-            names |= self._inherited & _words_in(files)
+            names |= _named_by(_words_in(files), self._inherited)
         # pydantic-settings puts its `env_prefix` before each field, and ignores the case.
         names |= self._inherited & {text.upper() + field for text in texts if text.endswith("_") for field in fields}
         prefixes = sorted(text for text in guessed if text.endswith("_"))
         return {"names": sorted({*names, *guessed, *fields} - set(prefixes)), "prefixes": prefixes}
+
+
+def _named_by(words: set[str], variables: set[str]) -> set[str]:
+    """Returns the variables that are a word or two joined ones, or in another case if the code changes cases."""
+    folded = {_folded(word) for word in words} if words & {"lower", "upper", "casefold"} else set()
+    suffixes = [word for word in words if word.startswith("_") and _LIKE_A_NAME.fullmatch(word[1:])]
+
+    def is_named(name: str) -> bool:
+        starts = [name[: -len(suffix)] for suffix in suffixes if name.endswith(suffix)]
+        # A name of one word, such as TOKEN, would match in lower case by chance.
+        return "_" in name and any(each in words or _folded(each) in folded for each in [name, *starts] if each)
+
+    return (variables & words) | set(filter(is_named, variables))
+
+
+def _folded(name: str) -> str:
+    return name.replace("_", "").lower()
 
 
 def _words_in(files: list[str]) -> set[str]:
