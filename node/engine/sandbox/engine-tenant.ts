@@ -3,7 +3,9 @@
 import type { OpenCounts } from "../../budget/open-count.ts";
 import { CONNECTION_KIB } from "../../budget/sizes.ts";
 import type { Interval, Snapshot } from "../../metrics/results.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { Plan } from "../../plan/types.ts";
 import { SharedClock } from "../../timing/clock.ts";
 import { timeZoneIn } from "../programs/time-zone.ts";
 import type { Measured } from "../recording/report.ts";
@@ -54,6 +56,8 @@ export class EngineTenant implements Tenant {
       onVuEvent: (event) => host.send({ kind: "vus", event }),
       onError: ({ message }) => host.send({ kind: "error", message }),
     });
+    // A sandbox may start before its script is known, and each thread takes a tenth of the CPU time of a short run.
+    this.#engine.useThreads(1);
   }
 
   receive(message: ToEngine | ToJob): void {
@@ -69,7 +73,10 @@ export class EngineTenant implements Tenant {
         );
       case "assign": {
         const { assignment, inputs, isResumed } = message;
-        if (this.#last === null && !this.#engine.hasRuns) allowPretenuring(false);
+        if (this.#last === null && !this.#engine.hasRuns) {
+          this.#engine.useThreads(usefulThreads(assignment.plan));
+          allowPretenuring(false);
+        }
         if (this.#last === null) this.#engine.assign(assignment, { inputs: { ...inputs, files }, isResumed });
         return this.#checkMemory(assignment);
       }
@@ -121,6 +128,7 @@ export class EngineTenant implements Tenant {
 
   async #prepare(test: ScriptOfRun | undefined): Promise<void> {
     if (test === undefined) return this.#engine.prepare();
+    this.#engine.useThreads(usefulThreads(test.plan));
     const bytes = await this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
     this.#vuMemory = {
       bytes: bytes + 1024 * (CONNECTION_KIB + tlsKiBOf(test.plan)),
@@ -165,4 +173,10 @@ export class EngineTenant implements Tenant {
       all: this.#all.changesOf(measured.series),
     });
   }
+}
+
+/** A thread without a VU has nothing to do. Only fixed iterations keep their number of VUs when a run is scaled. */
+function usefulThreads({ scenarios }: Plan): number {
+  const vus = scenarios.map(({ executor }) => (hasFixedIterations(executor) ? executor.vus : Infinity));
+  return vus.reduce((sum, count) => sum + count, 0) || 1;
 }

@@ -156,6 +156,11 @@ export class ThreadEngine {
     this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
   }
 
+  /** Uses only this many of the `workers`. Call it before any run, and never with fewer threads than have started. */
+  useThreads(count: number): void {
+    this.#threads.count = Math.min(count, this.#options.workers);
+  }
+
   /** Starts the threads before the first run. Resolves when all are ready, and rejects if one cannot be started. */
   prepare(): Promise<void> {
     return this.#threads.prepare();

@@ -56,6 +56,8 @@ export interface ThreadPoolOptions {
 export type LoadThreads = Pick<ThreadPool, keyof ThreadPool>;
 
 export class ThreadPool {
+  /** The number of threads, whether or not they have started. It may not fall below the number that have. */
+  count: number;
   readonly #options: ThreadPoolOptions;
   readonly #spawn: SpawnWorker;
   readonly #watchdog = new Watchdog();
@@ -68,19 +70,15 @@ export class ThreadPool {
   constructor(options: ThreadPoolOptions, spawn: SpawnWorker = spawnThread) {
     this.#spawn = spawn;
     this.#options = options;
+    this.count = options.workers;
   }
 
-  /** The configured number of threads, whether or not they have started. */
-  get count(): number {
-    return this.#options.workers;
-  }
-
-  /** Spawns the threads. Does nothing if they are already running. */
+  /** Spawns the threads that are not running yet. */
   start(): void {
-    if (this.#slots.length > 0 || this.#closed) return;
+    if (this.#slots.length >= this.count || this.#closed) return;
     // Skip this in a sandbox, which may not read /proc. The agent lowers the priority of a sandbox's threads instead.
     if (!this.#options.settings.runsScripts) lowerHelperThreads();
-    this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
+    this.#slots = Array.from({ length: this.count }, (_, index) => this.#slots[index] ?? this.#slot(index));
   }
 
   /** Starts the threads and resolves when all are ready. Rejects if one cannot be started. */

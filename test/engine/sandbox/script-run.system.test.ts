@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
+import { globSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -56,6 +57,19 @@ describe("a script in the engine", { concurrency: 4 }, () => {
       assert.match(line, why);
     });
   }
+
+  for (const [options, threads] of [
+    ["{ vus: 1, iterations: 2 }", 1],
+    ["{ vus: 2, iterations: 2 }", 2],
+    ["{ vus: 5, iterations: 5 }", 3],
+    ['{ vus: 1, duration: "1s" }', 3],
+  ])
+    it(`uses ${threads} of 3 load threads for ${options}`, { skip: process.platform !== "linux" }, async () => {
+      const source = `${IMPORTS} export const options = ${options}; export default () => sleep(0.2);`;
+      await using run = await prepared(await planOfScript(source), { workers: 3 });
+      const names = globSync(`/proc/${run.child.pid}/task/*/comm`).map((file) => readFileSync(file, "utf8"));
+      assert.equal(names.filter((name) => name === "load\n").length, threads);
+    });
 
   it("does not take many VUs that each compute for a while for an endless loop", async () => {
     await using target = await startTarget();
