@@ -28,6 +28,7 @@ export const ENTRY_POINTS = [
   "node/tools/k6/command/summary-job.ts",
   "node/engine/sandbox/job-thread.ts",
   "node/engine/sandbox/main.ts",
+  "node/engine/sandbox/start-spares.ts",
   "node/engine/threads/thread.mjs",
   "node/tools/artillery/loader/processor/init-job.ts",
   "node/tools/k6/loader/init-job.ts",

@@ -12,6 +12,9 @@ const M_MMAP_THRESHOLD = -3;
 
 const args = process.argv.slice(2);
 const [command = ""] = args;
+/** If this guess is wrong, it costs only a little time. */
+const namesScript =
+  ["run", "publish", "k6"].includes(command) && args.some((arg) => /^[^-=]\S*\.[cm]?[jt]s$/.test(arg));
 /** A shell passes these file descriptors for `<(…)` or `3>FILE`. `process.execve` would close them. */
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),
@@ -33,6 +36,8 @@ try {
       callSystem("libc.so.6", "mallopt", M_MMAP_THRESHOLD, Number(env["MALLOC_MMAP_THRESHOLD_"]));
     Object.assign(process.env, env);
     module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
+    if (namesScript && main.endsWith(".mjs") && process.env["LOADSWARM_NOHUP"] === undefined)
+      await import(new URL("engine-sandbox-start-spares.mjs", pathToFileURL(main)).href);
     await import(pathToFileURL(main).href);
   } else if (canReplace) {
     process.execve?.(node, [node, main, ...args], { ...process.env, ...env });

@@ -206,6 +206,7 @@ const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/
 /** Users start or import these files. The bundlers find the stubs, k6's jslib and its extensions by their paths. */
 const ENTRY_POINTS = [
   ...TABLE_IMPORTERS.map((file) => `node/${file}`),
+  "node/engine/sandbox/start-spares.ts",
   "node/package/stub.mjs",
   "node/package/recording-stub.mjs",
   ...["launcher.mjs", "library.mjs", "library.d.mts", "script.d.mts", "bundle.mjs", "in-bundle.mjs"].map(

@@ -1,15 +1,13 @@
 // Starts a sandbox process, and sends it messages and files.
 
-import { fork } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { ignoresHangups } from "../../common/hangup.ts";
 import { keepText } from "../child/output.ts";
 import { SupervisedProcess } from "../child/supervision.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
 import { lowerHelperThreads } from "../threads/helper-threads.ts";
 import type { Usage } from "../threads/process-engine.ts";
+import { forkSandbox } from "./fork.ts";
 import type { FromSandbox, Purpose, ToSandbox } from "./messages.ts";
-import { restrictionsOf } from "./restrictions.ts";
 
 /** Files are sent in chunks of this size, so that they do not block the main thread for long. */
 const CHUNK_BYTES = 1024 * 1024;
@@ -39,15 +37,7 @@ export class Sandbox extends SupervisedProcess {
   #ownReason: string | null = null;
 
   constructor(purpose: Purpose, { hasNetwork, memoryBytes, onMessage }: SandboxOptions) {
-    const { execArgv, env, cwd } = restrictionsOf(hasNetwork);
-    const child = fork(new URL("./main.ts", import.meta.url), [], {
-      execArgv: [...execArgv],
-      env: { ...env },
-      cwd,
-      detached: ignoresHangups(),
-      serialization: "advanced",
-      stdio: ["ignore", "ignore", "pipe", "ipc"],
-    });
+    const child = forkSandbox(hasNetwork);
     super(child);
     // After a large message, Node lets this process exit without reading the channel's end, which `ended` waits for.
     child.channel?.ref();
