@@ -58,7 +58,7 @@ const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-s
  * These modules read their top-level constants for each byte of a response. esbuild turns such constants into
  * variables, which V8 does not inline in optimised code. Checking 17 kB of JSON would then take 20% longer.
  */
-const MODULES_WITH_HOT_CONSTANTS = new Set(["node/engine/session/html-tag.ts", "node/engine/session/json-scanner.ts"]);
+const MODULES_WITH_HOT_CONSTANTS = new Set(["node/bodies/html-tag.ts", "node/bodies/json-scanner.ts"]);
 
 /**
  * libp2p has hundreds of modules, and loading them one by one takes a third of an agent's start-up time. They go into a

@@ -37,7 +37,7 @@ const LAYERS: Record<string, string[]> = {
     "tools/*/runtime tools/*/summary.ts",
     "core engine",
     "protocols",
-    "net",
+    "bodies net",
     "timing",
     "budget outputs",
     "tools/flags.ts",

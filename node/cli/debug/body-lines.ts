@@ -1,7 +1,7 @@
 // Formats a request or response body for `debug`. Text is shown line by line, and binary data as a hex dump.
 
 import { isUtf8 } from "node:buffer";
-import { decodedText } from "../../engine/session/decoded-text.ts";
+import { decodedText } from "../../bodies/decoded-text.ts";
 import type { Masking } from "./secrets.ts";
 
 const MAX_TEXT_CHARS = 2000;

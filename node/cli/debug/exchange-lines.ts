@@ -1,10 +1,10 @@
 // Formats requests, responses and their timings for `debug`. Secrets are masked, and the caller escapes the lines.
 
+import { decompressed } from "../../bodies/content-coding.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Protocol } from "../../plan/types.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { startOf } from "../../protocols/contract/request-body.ts";
-import { decompressed } from "../../protocols/http/content-coding.ts";
 import { METHODS_WITH_BODY } from "../../protocols/http/grammar.ts";
 import { reasonOfStatus } from "../../protocols/http/response-text.ts";
 import { withUserAgent } from "../../protocols/http/user-agent.ts";

@@ -5,10 +5,10 @@
 
 import { Duplex, PassThrough, pipeline, type Readable, Transform } from "node:stream";
 import zlib from "node:zlib";
+import { decoded } from "../../bodies/decoding.ts";
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { orElse } from "../../common/or-else.ts";
 import { keptBytes, OVER_BUDGET } from "../../protocols/http/body.ts";
-import { decoded } from "./decoding.ts";
 import { Delivery } from "./open-responses.ts";
 
 /** As Node's `fetch` does, these accept a stream that lacks its end, and `deflate` one without zlib's header. */

@@ -1,9 +1,9 @@
 // Turns what a target sent into a short text that is safe to keep in the results.
 
+import { decodedText } from "../../bodies/decoded-text.ts";
 import { MAX_SAMPLE_BYTES } from "../../metrics/series/series.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Mask } from "../recording/secret-mask.ts";
-import { decodedText } from "./decoded-text.ts";
 import { maskCredentials } from "./masking.ts";
 
 /** Only this much of a text is examined. It is more than a sample holds, because masking and trimming shorten text. */

@@ -3,13 +3,13 @@
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import { forgetKnownBodies } from "../../bodies/known-bodies.ts";
 import { Budget } from "../../budget/budget.ts";
 import { OpenCount } from "../../budget/open-count.ts";
 import { threadBudget, useBudget } from "../../budget/thread-budget.ts";
 import { residentBytes } from "../../common/own-memory.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { HAS_KEYCHAIN, trustSystem } from "../../net/system-trust.ts";
-import { forgetKnownBodies } from "../../protocols/http/known-bodies.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../../timing/clock.ts";
 import { afterCancellations } from "../javascript/cancellations.ts";

@@ -1,8 +1,8 @@
 // Finds the values in a recorded response that a later request may use, each with the capture that would get it.
 
+import { isTag } from "../../bodies/html-nodes.ts";
+import { HtmlPage } from "../../bodies/html-page.ts";
 import { percentDecoded } from "../../common/percent-decoded.ts";
-import { isTag } from "../../engine/session/html-nodes.ts";
-import { HtmlPage } from "../../engine/session/html-page.ts";
 import { jsonPathOf } from "../../plan/syntax/json-path.ts";
 import { isJson, jsonValues } from "./json-values.ts";
 import { collectionOf } from "./names.ts";

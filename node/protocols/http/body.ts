@@ -1,12 +1,12 @@
 // Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
 // announced, and all buffers of a thread share one memory budget.
 
+import { compacted } from "../../bodies/compact-body.ts";
+import { forgetKnownBodies, knownBodyAt, knownBytes, recognised } from "../../bodies/known-bodies.ts";
 import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
-import { compacted } from "./compact-body.ts";
-import { forgetKnownBodies, knownBodyAt, knownBytes, recognised } from "./known-bodies.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 import { returnSpare, spareSizeFor, takeSpare } from "./spare-buffers.ts";
 

@@ -1,8 +1,8 @@
 // Describes a response that counts as a failure, with the reason phrase of its status and the start of its body.
 
+import { decompressedStart } from "../../bodies/content-coding.ts";
 import { PLAIN_TO_TLS } from "../../metrics/errors/error-details.ts";
 import type { Exchange } from "../contract/driver.ts";
-import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 
 // An import would make Node load its own client for WebSockets too.

@@ -1,11 +1,11 @@
 // Evaluates Artillery's `capture` and `match` on a response or a message.
 
 import { createRequire } from "node:module";
-import { isParseUnchanged, LazyDocument, propertiesOf, Reading } from "../../../engine/javascript/lazy-document.ts";
+import { scanned } from "../../../bodies/json-scanner.ts";
+import { utf8Of } from "../../../bodies/known-bodies.ts";
+import { isParseUnchanged, LazyDocument, propertiesOf, Reading } from "../../../bodies/lazy-document.ts";
 import { memoized } from "../../../engine/javascript/memoized.ts";
-import { scanned } from "../../../engine/session/json-scanner.ts";
 import { compileJsonPath, parseJsonPath } from "../../../plan/syntax/json-path.ts";
-import { utf8Of } from "../../../protocols/http/known-bodies.ts";
 import { listOf } from "../plan/values.ts";
 import type { Loose } from "./bundle.ts";
 import { fill, setMember } from "./templates.ts";
@@ -99,13 +99,11 @@ function extracted(
   }
   if (header) return headers[fill(header, context)] || "";
   if (spec["xpath"]) {
-    const { compileXPath } =
-      require("../../../engine/session/xml.ts") as typeof import("../../../engine/session/xml.ts");
+    const { compileXPath } = require("../../../bodies/xml.ts") as typeof import("../../../bodies/xml.ts");
     return compileXPath(String(fill(spec["xpath"], context)), false)({ text: textOf(), xml: null, problem: null });
   }
   if (!selector) return "";
-  const { compileSelector } =
-    require("../../../engine/session/html.ts") as typeof import("../../../engine/session/html.ts");
+  const { compileSelector } = require("../../../bodies/html.ts") as typeof import("../../../bodies/html.ts");
   const source = { selector: fill(selector, context), attribute: spec["attr"] };
   const page = { text: textOf(), document: null };
   const { index = 0 } = spec;

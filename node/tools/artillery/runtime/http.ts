@@ -1,8 +1,8 @@
 // Runs the requests of Artillery's HTTP engine with their hooks and plugins, in Artillery's order.
 
 import { randomUUID } from "node:crypto";
+import { utf8Of } from "../../../bodies/known-bodies.ts";
 import { isStreamed } from "../../../engine/javascript/streamed-body.ts";
-import { utf8Of } from "../../../protocols/http/known-bodies.ts";
 import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
 import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
 import { listOf } from "../plan/values.ts";

@@ -24,12 +24,11 @@ function useJsonPath(): void {
 }
 
 function usePage(): void {
-  const { compileSelector } =
-    require("../../../engine/session/html.ts") as typeof import("../../../engine/session/html.ts");
+  const { compileSelector } = require("../../../bodies/html.ts") as typeof import("../../../bodies/html.ts");
   compileSelector({ selector: "a[b]" }, true)({ text: '<!doctype html><a b="c">d</a>', document: null });
 }
 
 function useXml(): void {
-  const { compileXPath } = require("../../../engine/session/xml.ts") as typeof import("../../../engine/session/xml.ts");
+  const { compileXPath } = require("../../../bodies/xml.ts") as typeof import("../../../bodies/xml.ts");
   compileXPath("//a", false)({ text: "<a>b</a>", xml: null, problem: null });
 }

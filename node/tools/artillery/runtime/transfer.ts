@@ -1,6 +1,6 @@
 // Sends a request and follows its redirects. As in Artillery, each redirect counts as a separate request.
 
-import { decoded } from "../../../engine/javascript/decoding.ts";
+import { decoded } from "../../../bodies/decoding.ts";
 import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { isRedirect, redirected } from "../../../protocols/http/redirect.ts";
 import { receivingMsOf } from "../../../timing/receive-times.ts";

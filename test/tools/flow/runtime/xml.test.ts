@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { compileXPath } from "../../../../node/engine/session/xml.ts";
+import { compileXPath } from "../../../../node/bodies/xml.ts";
 import { forSeeds } from "../../../support/random.ts";
 
 const all = (path, text) => compileXPath(path, true)({ text, xml: null, problem: null });

@@ -2,8 +2,8 @@
 
 import { createRequire } from "node:module";
 import type { JSONValue } from "json-p3";
-import { charsetOfBody, decodedText, isKnownCharset } from "../../../../engine/session/decoded-text.ts";
-import type { EvaluationSink } from "../../../../engine/session/evaluation.ts";
+import { decompressed } from "../../../../bodies/content-coding.ts";
+import { charsetOfBody, decodedText, isKnownCharset } from "../../../../bodies/decoded-text.ts";
 import {
   builtAt,
   deepestOf,
@@ -11,13 +11,13 @@ import {
   type Query,
   queryAlong,
   scanned,
-} from "../../../../engine/session/json-scanner.ts";
-import type { XmlDocument } from "../../../../engine/session/xml.ts";
+} from "../../../../bodies/json-scanner.ts";
+import type { XmlDocument } from "../../../../bodies/xml.ts";
+import type { EvaluationSink } from "../../../../engine/session/evaluation.ts";
 import { compileJsonPath, parseJsonPath } from "../../../../plan/syntax/json-path.ts";
 import { valid } from "../../../../plan/syntax/read-result.ts";
 import type { Source } from "../../../../plan/types.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
-import { decompressed } from "../../../../protocols/http/content-coding.ts";
 import { valueOfPair, valueSetBy } from "../../../../protocols/http/cookies.ts";
 import { parseJson } from "../values/values.ts";
 
@@ -121,14 +121,12 @@ export function compileSource(source: Source, wantsAll = false): Finder {
     case "regex":
       return { findsMany: wantsAll, find: guarded(compileSearch(source, wantsAll)) };
     case "css": {
-      const { compileSelector } =
-        require("../../../../engine/session/html.ts") as typeof import("../../../../engine/session/html.ts");
+      const { compileSelector } = require("../../../../bodies/html.ts") as typeof import("../../../../bodies/html.ts");
       const select = compileSelector(source, wantsAll);
       return { findsMany: wantsAll, find: guarded(select) };
     }
     case "xpath": {
-      const { compileXPath } =
-        require("../../../../engine/session/xml.ts") as typeof import("../../../../engine/session/xml.ts");
+      const { compileXPath } = require("../../../../bodies/xml.ts") as typeof import("../../../../bodies/xml.ts");
       return { findsMany: wantsAll, find: guarded(compileXPath(source.path, wantsAll)) };
     }
     case "cookie":

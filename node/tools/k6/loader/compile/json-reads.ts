@@ -1,5 +1,5 @@
 // Finds the places where a script parses a response only to read a few values, such as `r.json().items.length`, and lets
-// the runtime put an outline in the place of the document (engine/javascript/lazy-document.ts).
+// the runtime put an outline in the place of the document (bodies/lazy-document.ts).
 //
 // `r.json()` becomes `($.outline?.(r, READ) ?? [r.json()])[0]`. So the script's own code runs whenever the runtime
 // declines, and on an agent whose `Support` has no `outline`.

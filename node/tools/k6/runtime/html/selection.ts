@@ -1,7 +1,7 @@
 // Implements k6's Selection, a list of nodes with the methods of jQuery.
 
 import { isTag } from "domhandler";
-import { type HtmlPage, looksOnlyBack } from "../../../../engine/session/html-page.ts";
+import { type HtmlPage, looksOnlyBack } from "../../../../bodies/html-page.ts";
 import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { resume, type Steps } from "../contract.ts";
 import { dataValue, dataValues } from "./data-attributes.ts";

@@ -2,9 +2,9 @@
 
 import { compile } from "css-select";
 import type { AnyNode, Element } from "domhandler";
+import { hasChildren, isTag, isText } from "../../../../bodies/html-nodes.ts";
+import { HtmlPage } from "../../../../bodies/html-page.ts";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import { hasChildren, isTag, isText } from "../../../../engine/session/html-nodes.ts";
-import { HtmlPage } from "../../../../engine/session/html-page.ts";
 
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;

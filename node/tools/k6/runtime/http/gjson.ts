@@ -1,9 +1,9 @@
 // Evaluates the selector of `response.json()`, which has the path syntax of GJSON, on parsed JSON.
 
+import { type Query, queryAlong } from "../../../../bodies/json-scanner.ts";
 import { orElse } from "../../../../common/or-else.ts";
 import { truthOf } from "../../../../common/truth.ts";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import { type Query, queryAlong } from "../../../../engine/session/json-scanner.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 
 type Json = unknown;

@@ -1,13 +1,6 @@
 // Reads the JSON of one response from its bytes, for as long as the script needs no more than a few values of it.
 
-import {
-  isParseUnchanged,
-  LazyDocument,
-  type Properties,
-  propertiesOf,
-  Reading,
-} from "../../../../engine/javascript/lazy-document.ts";
-import { memoized } from "../../../../engine/javascript/memoized.ts";
+import { type CompactBody, lentBytesOf } from "../../../../bodies/compact-body.ts";
 import {
   builtAt,
   deepestOf,
@@ -15,8 +8,15 @@ import {
   type Query,
   queryAlong,
   scanned,
-} from "../../../../engine/session/json-scanner.ts";
-import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
+} from "../../../../bodies/json-scanner.ts";
+import {
+  isParseUnchanged,
+  LazyDocument,
+  type Properties,
+  propertiesOf,
+  Reading,
+} from "../../../../bodies/lazy-document.ts";
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import type { JsonRead } from "../contract.ts";
 import { plainPathOf } from "./gjson.ts";
 

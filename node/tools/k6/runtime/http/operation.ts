@@ -1,13 +1,13 @@
 // Records k6's HTTP metrics for a script's requests. Requests with the same tags share one `ScriptOperation`.
 
-import { compactlyDecoded } from "../../../../engine/javascript/decoding.ts";
+import { type CompactBody, lentBytesOf } from "../../../../bodies/compact-body.ts";
+import { compactlyDecoded } from "../../../../bodies/decoding.ts";
 import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { PHASES } from "../../../../metrics/results.ts";
 import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
 import { INTERNAL_PREFIX, OTHER, REQUESTS, UNTIMED } from "../../../../metrics/series/series.ts";
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../protocols/contract/driver.ts";
-import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
 import { receivingMsOf } from "../../../../timing/receive-times.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";

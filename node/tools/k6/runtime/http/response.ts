@@ -1,10 +1,10 @@
 // The response object that a script sees. Most scripts read little but the status, so other fields are built lazily.
 
 import { createRequire } from "node:module";
-import { decodedPart } from "../../../../engine/javascript/decoding.ts";
+import { type CompactBody, lentBytesOf, textOfBody } from "../../../../bodies/compact-body.ts";
+import { decodedPart } from "../../../../bodies/decoding.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { startOf } from "../../../../protocols/contract/request-body.ts";
-import { type CompactBody, lentBytesOf, textOfBody } from "../../../../protocols/http/compact-body.ts";
 import { receivingMsOf } from "../../../../timing/receive-times.ts";
 import { LazyFields, responses } from "../contract.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";

@@ -1,9 +1,9 @@
 // Sends one HTTP request of a script through the VU's session, and handles cookies, redirects and authentication. As in
 // k6, each redirect or authentication step is recorded as a separate request.
 
+import { type CompactBody, lentBytesOf } from "../../../../bodies/compact-body.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
-import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
 import { resumeInStage, type Staged } from "../vu/stages.ts";
 import { type Authenticator, authenticatorOf, basicOf } from "./auth.ts";

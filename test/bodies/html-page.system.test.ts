@@ -6,10 +6,10 @@ import { selectAll, selectOne } from "css-select";
 import { textContent } from "domutils";
 import { parse, Parser, serialize } from "parse5";
 import { adapter } from "parse5-htmlparser2-tree-adapter";
-import { HtmlPage, looksOnlyBack, MAX_DEPTH } from "../../../node/engine/session/html-page.ts";
-import { compileSelector } from "../../../node/engine/session/html.ts";
-import { parseHTML } from "../../../node/tools/k6/runtime/html/selection.ts";
-import { forSeeds } from "../../support/random.ts";
+import { HtmlPage, looksOnlyBack, MAX_DEPTH } from "../../node/bodies/html-page.ts";
+import { compileSelector } from "../../node/bodies/html.ts";
+import { parseHTML } from "../../node/tools/k6/runtime/html/selection.ts";
+import { forSeeds } from "../support/random.ts";
 
 const COMMON = "div p span form input li".split(" ");
 const RARE = `a b i table tr td caption template select option svg title textarea script head meta button nobr

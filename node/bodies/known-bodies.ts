@@ -4,8 +4,8 @@
 // Bodies are found by their content and not by their URL, because many URLs can have one body, and one URL many. A
 // fingerprint of a few bytes only names the candidate. The bytes are always compared.
 
-import { MAX_KNOWN_BODIES_BYTES } from "../../budget/limits.ts";
-import { threadBudget } from "../../budget/thread-budget.ts";
+import { MAX_KNOWN_BODIES_BYTES } from "../budget/limits.ts";
+import { threadBudget } from "../budget/thread-budget.ts";
 
 /** A smaller body is read again in about the time that it takes to find it. */
 const MIN_BODY_BYTES = 512;

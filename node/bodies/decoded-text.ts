@@ -1,8 +1,8 @@
 // Decodes a body as browsers do. A byte order mark selects the encoding and is not part of the text. Without one, the
 // content type decides, then the declaration of an XML document, and otherwise the body is UTF-8.
 
-import { charsetOf, decoderOf } from "../../plan/syntax/charset.ts";
-import { derivedOf, sizeOfText, utf8Of } from "../../protocols/http/known-bodies.ts";
+import { charsetOf, decoderOf } from "../plan/syntax/charset.ts";
+import { derivedOf, sizeOfText, utf8Of } from "./known-bodies.ts";
 
 /** The caches are cleared at this size, because a target can send any number of content types and charsets. */
 const MAX_CACHED = 100;

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../../node/budget/limits.ts";
-import { decompressed } from "../../../node/protocols/http/content-coding.ts";
-import { iterations, planOf, run, scenario, startTarget, step } from "../../engine/support.ts";
+import { decompressed } from "../../node/bodies/content-coding.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../node/budget/limits.ts";
+import { iterations, planOf, run, scenario, startTarget, step } from "../engine/support.ts";
 
 const PLAIN = Buffer.from('{"id": "größer"}');
 const ZIPPED = gzipSync(PLAIN);

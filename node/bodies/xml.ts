@@ -1,8 +1,8 @@
 // Evaluates XPath on an XML body. Only a plan that has an XPath loads this module and its libraries.
 
 import { DOMParser, type Document, type Element, type Node } from "@xmldom/xmldom";
-import { valid } from "../../plan/syntax/read-result.ts";
-import { parseXPath } from "../../plan/syntax/xpath.ts";
+import { valid } from "../plan/syntax/read-result.ts";
+import { parseXPath } from "../plan/syntax/xpath.ts";
 
 export interface XmlDocument {
   readonly root: Document;

@@ -2,10 +2,10 @@
 // body.
 
 import { brotliDecompressSync, constants, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
-import { type CompactBody, compacted } from "../../protocols/http/compact-body.ts";
-import { copyOf, type Decompress, gunzipped, inflated, isLent, unbrotlied } from "../../protocols/http/decompressor.ts";
-import { derivedOf, isKnown, sizeOfBuffer } from "../../protocols/http/known-bodies.ts";
+import { MAX_KEPT_BODY_BYTES } from "../budget/limits.ts";
+import { type CompactBody, compacted } from "./compact-body.ts";
+import { copyOf, type Decompress, gunzipped, inflated, isLent, unbrotlied } from "./decompressor.ts";
+import { derivedOf, isKnown, sizeOfBuffer } from "./known-bodies.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 

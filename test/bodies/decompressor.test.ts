@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import zlib from "node:zlib";
-import { gunzipped, inflated, unbrotlied } from "../../../node/protocols/http/decompressor.ts";
-import { forSeeds } from "../../support/random.ts";
+import { gunzipped, inflated, unbrotlied } from "../../node/bodies/decompressor.ts";
+import { forSeeds } from "../support/random.ts";
 
 const brotli = (bytes) => zlib.brotliCompressSync(bytes, { params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 1 } });
 
@@ -50,7 +50,7 @@ it("another major version of Node gets the public functions, with the same limit
   const real = Object.getOwnPropertyDescriptor(process.versions, "node");
   t.after(() => Object.defineProperty(process.versions, "node", real));
   Object.defineProperty(process.versions, "node", { value: "99.0.0" });
-  const other = await import(`${import.meta.resolve("../../../node/protocols/http/decompressor.ts")}?other`);
+  const other = await import(`${import.meta.resolve("../../node/bodies/decompressor.ts")}?other`);
   assert.equal(other.inflated(zlib.deflateSync("a")).toString(), "a");
   assert.equal(other.unbrotlied(brotli("b")).toString(), "b");
   assert.throws(() => other.gunzipped(zlib.gzipSync(Buffer.alloc(17 * 2 ** 20))), { code: "ERR_BUFFER_TOO_LARGE" });

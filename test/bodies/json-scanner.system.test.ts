@@ -3,14 +3,14 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { builtAt, deepestOf, scanned } from "../../../node/engine/session/json-scanner.ts";
-import { jsonPathText } from "../../../node/plan/syntax/json-path.ts";
-import type { Exchange } from "../../../node/protocols/contract/driver.ts";
-import { compileSource, ParsedResponse } from "../../../node/tools/flow/runtime/checks/response.ts";
-import { plainPathOf, select } from "../../../node/tools/k6/runtime/http/gjson.ts";
-import { damaged, documentOf, pathInto } from "../../support/json-documents.ts";
-import { IS_NIGHTLY } from "../../support/nightly.ts";
-import { forSeeds } from "../../support/random.ts";
+import { builtAt, deepestOf, scanned } from "../../node/bodies/json-scanner.ts";
+import { jsonPathText } from "../../node/plan/syntax/json-path.ts";
+import type { Exchange } from "../../node/protocols/contract/driver.ts";
+import { compileSource, ParsedResponse } from "../../node/tools/flow/runtime/checks/response.ts";
+import { plainPathOf, select } from "../../node/tools/k6/runtime/http/gjson.ts";
+import { damaged, documentOf, pathInto } from "../support/json-documents.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
+import { forSeeds } from "../support/random.ts";
 
 function responseOf(body: Buffer): ParsedResponse {
   return new ParsedResponse({ body, header: () => null } as unknown as Exchange);

@@ -1,7 +1,7 @@
 // Finds values in the bytes of a JSON document (RFC 8259) without building the document. The whole document is still
 // validated, so the result is what `JSON.parse` would lead to.
 
-import { derivedOf, isKnown } from "../../protocols/http/known-bodies.ts";
+import { derivedOf, isKnown } from "./known-bodies.ts";
 
 /** A scan takes a fifth of the time of `JSON.parse`, so a caller that needs more values than this should parse instead. */
 export const MAX_SCANS = 4;

@@ -2,8 +2,8 @@
 // arrays and objects that have just those properties, so reading them gives the values and the errors of the document.
 // No array or object of an outline may get anywhere else, which the maker of a `Reading` must have made sure of.
 
-import { type CompactBody, lentBytesOf, textOfBody } from "../../protocols/http/compact-body.ts";
-import { type Branch, builtAt, type Found, kindAt } from "../session/json-scanner.ts";
+import { type CompactBody, lentBytesOf, textOfBody } from "./compact-body.ts";
+import { type Branch, builtAt, type Found, kindAt } from "./json-scanner.ts";
 
 /** A script can replace these functions, and a sandbox replaces some of them itself. */
 const { parse } = JSON;

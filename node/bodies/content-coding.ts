@@ -8,7 +8,7 @@ import {
   inflateSync,
   zstdDecompressSync,
 } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../budget/limits.ts";
 import { gunzipped, inflated, unbrotlied } from "./decompressor.ts";
 import { derivedOf, sizeOfBuffer } from "./known-bodies.ts";
 

@@ -4,14 +4,14 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { Budget } from "../../../node/budget/budget.ts";
-import { MAX_KNOWN_BODIES_BYTES, MIN_KEPT_BODIES_BYTES } from "../../../node/budget/limits.ts";
-import { useBudget } from "../../../node/budget/thread-budget.ts";
-import { HtmlPage } from "../../../node/engine/session/html-page.ts";
-import { KeptBody } from "../../../node/protocols/http/body.ts";
-import { forgetKnownBodies, isKnown, knownBytes } from "../../../node/protocols/http/known-bodies.ts";
-import { compileSource, ParsedResponse } from "../../../node/tools/flow/runtime/checks/response.ts";
-import { forSeeds } from "../../support/random.ts";
+import { HtmlPage } from "../../node/bodies/html-page.ts";
+import { forgetKnownBodies, isKnown, knownBytes } from "../../node/bodies/known-bodies.ts";
+import { Budget } from "../../node/budget/budget.ts";
+import { MAX_KNOWN_BODIES_BYTES, MIN_KEPT_BODIES_BYTES } from "../../node/budget/limits.ts";
+import { useBudget } from "../../node/budget/thread-budget.ts";
+import { KeptBody } from "../../node/protocols/http/body.ts";
+import { compileSource, ParsedResponse } from "../../node/tools/flow/runtime/checks/response.ts";
+import { forSeeds } from "../support/random.ts";
 
 let budget;
 beforeEach(() => {

@@ -9,9 +9,9 @@
 import type { AnyNode, Document, Element } from "domhandler";
 import { Parser, TokenizerMode } from "parse5";
 import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
-import { isKnown, keep, keptFor } from "../../protocols/http/known-bodies.ts";
 import { hasChildren, isTag, isText, newElement, newText } from "./html-nodes.ts";
 import { TextTokenizer } from "./html-tokenizer.ts";
+import { isKnown, keep, keptFor } from "./known-bodies.ts";
 
 /** The parser stops at the first ">" after this many characters. A lower value would make it stop more often. */
 const MIN_STEP_LENGTH = 512;

@@ -6,7 +6,7 @@
 // would abort the process, so any other major version of Node than the tested one gets the public functions.
 
 import zlib, { constants, type Gunzip } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../budget/limits.ts";
 
 const IS_TESTED_NODE = process.versions.node.startsWith("26.");
 
