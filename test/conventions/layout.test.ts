@@ -58,6 +58,7 @@ const LAYERS: Record<string, string[]> = {
     "hooks.ts capacity/cost.ts",
     "invocation.ts",
     "follow",
+    "publish",
     "args output source/allowed-targets.ts",
     ".",
   ],

@@ -27,10 +27,10 @@ import { readPolicies } from "../cluster/resource-policies.ts";
 import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
 import { originsInText } from "../cluster/written-origins.ts";
 import { baselineFiles } from "../follow/baselines.ts";
-import { listInstalled } from "../follow/plan-additions.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs, REPORT_FLAGS } from "../output/outputs.ts";
+import { listInstalled } from "../publish/plan-additions.ts";
 import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 

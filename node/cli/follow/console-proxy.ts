@@ -9,7 +9,7 @@ import { type Call, exchange, type RawResponse } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { MAX_UPLOAD_BYTES } from "../../common/console-api.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import { transferMs } from "./upload-files.ts";
+import { transferMs } from "../publish/upload-files.ts";
 
 /**
  * The request headers to forward. Host would name this proxy, and cookies or credentials are meant for other servers on

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
+import { publishPlan } from "../../../node/cli/publish/publish-plan.ts";
 import { isJoinKey } from "../../../node/common/join-key.ts";
 import { plan } from "../../core/support.ts";
 import { FakeIo } from "../fake-io.ts";
