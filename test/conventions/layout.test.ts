@@ -30,7 +30,7 @@ const LAYERS: Record<string, string[]> = {
     "cli package",
     "client",
     "api",
-    "tools/*/loader",
+    "tools/*/loader tools/*/extensions",
     "agent loader",
     "console mesh",
     "summary wire",
@@ -155,8 +155,8 @@ const LAYERS: Record<string, string[]> = {
   "node/outputs": ["samples", "otlp remote-write"],
   "node/tools/artillery/loader": ["sources.ts", "read.ts", "processor", "."],
   "node/tools/flow/loader": [".", "url"],
-  "node/tools/k6/loader": [".", "compile", "extensions jslib options"],
-  "node/tools/k6/loader/extensions": [
+  "node/tools/k6/loader": [".", "compile", "jslib options"],
+  "node/tools/k6/extensions": [
     "sql.ts redis.ts sql-driver-mysql.ts sql-driver-postgres.ts tcp.ts mqtt.ts",
     "sql redis mqtt",
     "sockets",
@@ -286,7 +286,7 @@ describe("imports", () => {
   it("reach every module of node/", () => {
     const used = new Set([...ENTRY_POINTS, ...LOCAL_IMPORTS.map((each) => each.to)]);
     assert.deepEqual(
-      CODE_FILES.filter((file) => /^node\/(?!tools\/k6\/loader\/(?:jslib|extensions)\/)/.test(file) && !used.has(file)),
+      CODE_FILES.filter((file) => /^node\/(?!tools\/k6\/(?:loader\/jslib|extensions)\/)/.test(file) && !used.has(file)),
       [],
     );
   });

@@ -11,7 +11,7 @@ const require = createRequire(import.meta.url);
 type Maker = (vu: Vu) => object;
 
 export interface BuiltInModule {
-  /** An extension that needs only what users have is this script file in `loader/extensions`. Other modules have `load`. */
+  /** An extension that needs only what users have is this script file in `../extensions`. Other modules have `load`. */
   readonly file?: string;
   readonly load?: () => Maker;
   /** Most scripts import it, so a thread loads it while it waits for its run. */

@@ -7,7 +7,7 @@ import { builtInModule } from "../../runtime/modules.ts";
 import { exampleOf, EXTENSION_NAME, findManifest } from "./manifest.ts";
 
 /** The files in this folder find their clients among loadswarm's own dependencies. */
-const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "extensions");
+const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "..", "extensions");
 
 export function isBuiltInFile(path: string): boolean {
   return (path + sep).startsWith(BUILT_IN_FOLDER + sep);

@@ -3,16 +3,16 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { MAX_REPLY_BYTES } from "../../../../node/protocols/redis/transport.ts";
-import { decimalOf } from "../../../../node/tools/k6/loader/extensions/decimal.ts";
-import { durationMsOf } from "../../../../node/tools/k6/loader/extensions/duration.ts";
-import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/loader/extensions/redis/arguments.ts";
-import { optionsOf } from "../../../../node/tools/k6/loader/extensions/redis/options.ts";
-import { ReplyError, ReplyReader } from "../../../../node/tools/k6/loader/extensions/redis/resp.ts";
-import { slotOf } from "../../../../node/tools/k6/loader/extensions/redis/slot.ts";
-import { bytesOf, textOf } from "../../../../node/tools/k6/loader/extensions/redis/text.ts";
-import { sourceOf } from "../../../../node/tools/k6/loader/extensions/sql/mysql-source.ts";
-import { settingsOf } from "../../../../node/tools/k6/loader/extensions/sql/postgres-source.ts";
-import { nameOf } from "../../../../node/tools/k6/loader/extensions/sql/statement-name.ts";
+import { decimalOf } from "../../../../node/tools/k6/extensions/decimal.ts";
+import { durationMsOf } from "../../../../node/tools/k6/extensions/duration.ts";
+import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/extensions/redis/arguments.ts";
+import { optionsOf } from "../../../../node/tools/k6/extensions/redis/options.ts";
+import { ReplyError, ReplyReader } from "../../../../node/tools/k6/extensions/redis/resp.ts";
+import { slotOf } from "../../../../node/tools/k6/extensions/redis/slot.ts";
+import { bytesOf, textOf } from "../../../../node/tools/k6/extensions/redis/text.ts";
+import { sourceOf } from "../../../../node/tools/k6/extensions/sql/mysql-source.ts";
+import { settingsOf } from "../../../../node/tools/k6/extensions/sql/postgres-source.ts";
+import { nameOf } from "../../../../node/tools/k6/extensions/sql/statement-name.ts";
 import { forSeeds, Random } from "../../../support/random.ts";
 
 function textsOf(seed, count) {
