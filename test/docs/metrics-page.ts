@@ -33,8 +33,8 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 - **Either push or scrape.** If one Prometheus does both, sums count everything twice. The dashboards expect the push.
 - **Classic histograms** are kept per scenario. An agent switches to them if the receiver reports that native ones are
   disabled. For a receiver that drops those in silence, set \`--remote-write-histograms classic\`.
-- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver. It honours a
-  \`Retry-After\` if it can still exit within 27 seconds.
+- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver, or 6 if a push
+  is unanswered. It honours a \`Retry-After\` if it can still exit within 27 seconds.
 - **Redirects.** A push follows 307 and 308. Another host gets no credentials and no custom headers.
 - **[k6's series](k6-outputs.md#k6s-series-in-prometheus)** are outside the limits on this page.
 - **Slow receivers.** If the receiver cannot keep up, an agent skips pushes. The graphs get coarser, but no counts are lost.
