@@ -19,7 +19,17 @@ function translate(exported, variables = {}, flags = {}) {
     const options = combineOptions({ exported, variables, flags }, warn);
     const functions = ["default", "buy", "setup", "teardown"];
     const { own } = takeOwnOptions(exported);
-    const parts = { name: "s", bundle: "{}", opened: new Map(), env: {}, options, own, functions, metrics: {} };
+    const parts = {
+      name: "s",
+      bundle: "{}",
+      opened: new Map(),
+      env: {},
+      options,
+      own,
+      functions,
+      metrics: {},
+      timeMetrics: [],
+    };
     const text = JSON.stringify(documentOf(parts, warn).document);
     const parsed = parsePlan(text);
     if (!parsed.ok) return { error: parsed.faults.map((fault) => inTermsOfOptions(fault, options)).join("; ") };
