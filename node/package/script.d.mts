@@ -23,4 +23,4 @@ export function measure<T>(name: string, fn: () => PromiseLike<T> | T): Promise<
  * function calls it at once.
  * @internal
  */
-export const cancelWith: ((cancel: () => void) => () => void) | undefined;
+export function cancelWith(cancel: () => void): () => void;

@@ -64,7 +64,7 @@ export function missesOf(
   decision: Decision,
   steps: readonly Step[],
   knownByMs: ReadonlyMap<MemberId, number>,
-  zoning: Zoning | undefined,
+  zoning: Zoning,
 ): Miss[] {
   const firstMs = Math.floor(divergenceOf(run, decision).fromMs);
   const { absences = [] } = run.control;

@@ -4,7 +4,6 @@
 // has its id, so all agents that have those records compute the same stripes.
 
 import { cut, EMPTY_STRIPE, type Stripe, WHOLE_CIRCLE } from "../../plan/schedule/stripe.ts";
-import { PLACEMENT_LEVEL } from "../../plan/schedule/vu-placement.ts";
 import { stripesOfZones } from "../../plan/schedule/zone-stripes.ts";
 import type { ViewMember } from "../frame.ts";
 import type { MemberId, RunSpec } from "../records.ts";
@@ -24,18 +23,17 @@ export interface Zoning {
 const ONE_ZONE = "all";
 const ONE_STRIPE = new Map([[ONE_ZONE, WHOLE_CIRCLE]]);
 
-export function zoningOf(spec: Pick<RunSpec, "plan" | "level">, members: Pick<Members, "get">): Zoning | undefined {
+export function zoningOf(spec: Pick<RunSpec, "plan" | "level">, members: Pick<Members, "get">): Zoning {
   const { zones } = spec.plan;
-  // An older agent may join during the run. Runs of lower levels must give it a stripe, as earlier releases do.
-  if (zones === undefined && (spec.level ?? 0) >= PLACEMENT_LEVEL)
-    return { stripes: ONE_STRIPE, zoneOf: (member) => (canRun(member, spec) ? ONE_ZONE : "") };
+  // An agent that is too old for the run may join during it, and gets no stripe.
+  if (zones === undefined) return { stripes: ONE_STRIPE, zoneOf: (member) => (canRun(member, spec) ? ONE_ZONE : "") };
   const zoneOf = (member: ViewMember): string | null => {
     if (!canRun(member, spec)) return "";
     const record = members.get(member.id);
     // A record with another protocol level is only a placeholder (see members.ts), so the zone is still unknown.
     return record !== undefined && levelOf(record) === levelOf(member) ? record.zone : null;
   };
-  return zones && { stripes: stripesOfZones(spec.plan), zoneOf };
+  return { stripes: stripesOfZones(spec.plan), zoneOf };
 }
 
 /** The members at `positions` in a view share `stripe`, a part of the load. If there are none, nobody sends that part. */

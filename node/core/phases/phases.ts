@@ -182,7 +182,7 @@ export class Phases {
     const { self, membership } = this.#deps;
     const { agreement, members } = membership;
     const zoning = divisionOf(run.spec, members);
-    if (zoning !== undefined && !agreement.steps().every((step) => isComputable(step, zoning)))
+    if (!agreement.steps().every((step) => isComputable(step, zoning)))
       this.#reassignAtMs = Math.min(this.#reassignAtMs, nowMs + RECORD_POLL_MS);
     if (this.admissions.of(run).state !== "accepted") return null;
     const { absences = [] } = run.control;

@@ -21,9 +21,8 @@ export function isBeyondAbsences(member: ViewMember, spec: RunSpec): boolean {
 }
 
 /** Returns all that the stripes of a run depend on, besides the views and the absences. */
-export function divisionOf(spec: RunSpec, members: Members): Zoning | undefined {
-  const zoning = zoningOf(spec, members);
-  return zoning && { ...zoning, ignoresAbsences: (member) => isBeyondAbsences(member, spec) };
+export function divisionOf(spec: RunSpec, members: Members): Zoning {
+  return { ...zoningOf(spec, members), ignoresAbsences: (member) => isBeyondAbsences(member, spec) };
 }
 
 /** Returns the part of the load of member `self` over time. It is empty before `readyFromMs` and during `absences`. */

@@ -53,7 +53,7 @@ export function blocksOf(
   lowest = 0,
 ): IdBlock[] {
   const blocks: IdBlock[] = [];
-  // k6 hands out VUs as scenarios start. Runs below `PLACEMENT_LEVEL` keep the order of the plan.
+  // k6 hands out VUs as scenarios start. Scenarios that share their places keep the order of the plan.
   for (const each of scenarios.toSorted((a, b) => (a.firstPlace === undefined ? 0 : a.startTimeMs - b.startTimeMs))) {
     const size = sizeOf(each);
     const taken = blocks.filter(({ of }) => overlap(of, each));

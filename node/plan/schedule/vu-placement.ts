@@ -11,12 +11,6 @@ import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 import { firstPlaceInZones } from "./zone-stripes.ts";
 
-/**
- * A run below this protocol level places each scenario by itself, and gives every thread a VU of a plan's `maxVUs`.
- * Agents of 0.9 divide such a run in this way too, and all agents must agree.
- */
-export const PLACEMENT_LEVEL = 7;
-
 /** From this level on, a script's scenario with `startAfter` has VUs of its own, as it has when k6 runs the script. */
 export const OWN_VUS_LEVEL = 9;
 
@@ -24,11 +18,11 @@ const placedPlans = new WeakMap<Plan, Plan>();
 const plansWithOwnVus = new WeakMap<Plan, Plan>();
 const parsedPlans = new WeakMap<Plan, Plan>();
 
-/** Returns the plan that a run of this protocol level executes. It is the parsed one if the level changes nothing. */
+/** Returns the plan that a run of this protocol level executes. */
 export function planAtLevel(plan: Plan, level = 0): Plan {
   const parsed = parsedPlans.get(plan) ?? plan;
   const base = level < OWN_VUS_LEVEL ? parsed : plansWithOwnVus.getOrInsertComputed(parsed, withOwnVus);
-  const result = level < PLACEMENT_LEVEL ? base : placedPlans.getOrInsertComputed(base, withPlaces);
+  const result = placedPlans.getOrInsertComputed(base, withPlaces);
   parsedPlans.set(result, parsed);
   return result;
 }

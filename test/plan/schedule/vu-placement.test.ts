@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { curveOf } from "../../../node/plan/schedule/curve.ts";
 import { cut, ownedBelow, owns } from "../../../node/plan/schedule/stripe.ts";
 import { vuIdsOf } from "../../../node/plan/schedule/vu-ids.ts";
-import { PLACEMENT_LEVEL, planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
+import { planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
 import { turnsOf, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
 import { stripesOfZones } from "../../../node/plan/schedule/zone-stripes.ts";
 import { planOf, rate, scenario } from "../../engine/support.ts";
@@ -13,7 +13,7 @@ import { planOf, rate, scenario } from "../../engine/support.ts";
 const vus = (count, more) => scenario({ kind: "constant-vus", vus: count, durationMs: 1000 }, [], more);
 const arrivals = (maxVUs, preAllocatedVUs) => scenario({ ...rate(1, 1, 1000, maxVUs), preAllocatedVUs }, []);
 const planWith = (...scenarios) => planOf("http://127.0.0.1", ...scenarios);
-const placed = (plan) => planAtLevel(plan, PLACEMENT_LEVEL);
+const placed = (plan) => planAtLevel(plan);
 const placesOf = (plan) => placed(plan).scenarios.map(({ firstPlace }) => firstPlace);
 
 test("a scenario's places follow the initial VUs of those that run beside it", () => {
@@ -24,10 +24,9 @@ test("places begin at 0 for a rate without a limit on its VUs", () => {
   assert.deepEqual(placesOf(planWith(vus(3), arrivals(null))), [0, 0]);
 });
 
-test("a plan is placed once, and a lower level gives the parsed one back", () => {
+test("a plan is placed once", () => {
   const plan = planWith(vus(1), vus(1));
   assert.equal(placed(placed(plan)), placed(plan));
-  for (const level of [PLACEMENT_LEVEL - 1, undefined]) assert.equal(planAtLevel(placed(plan), level), plan);
 });
 
 test("the level changes neither scenarios that share their places nor a single scenario, except to divide a plan's maxVUs", () => {

@@ -1,8 +1,7 @@
 // The extension k6/x/redis, which earlier versions of k6 had as k6/experimental/redis.
 
 import exec from "k6/execution";
-import { measure } from "loadswarm/script";
-import { cancelWith } from "./cancel.ts";
+import { cancelWith, measure } from "loadswarm/script";
 import { rejectionOf } from "./go-error.ts";
 import { integerOf, METHODS, textsOf } from "./redis/arguments.ts";
 import { Cluster } from "./redis/cluster.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cut, owns } from "../../../../node/plan/schedule/stripe.ts";
-import { overlap, vuIdsOf } from "../../../../node/plan/schedule/vu-ids.ts";
+import { overlap } from "../../../../node/plan/schedule/vu-ids.ts";
 import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { runtime } from "../../../../node/tools/k6/runtime/runtime.ts";
 import { VuPool } from "../../../../node/tools/k6/runtime/vu-pool.ts";
@@ -23,21 +23,15 @@ const randomScenarios = (random) =>
 const usesOf = (scenarios) =>
   scenarios.flatMap(({ executor }, scenario) => Array.from({ length: executor.vus }, (_, vu) => ({ scenario, vu })));
 
-test("VUs that run at the same time have different ids, even if some run on agents of the previous release", () => {
+test("VUs that run at the same time have different ids", () => {
   forSeeds(300, (random) => {
     const scenarios = randomScenarios(random);
     const ids = new VuIds({ scenarios });
-    const uses = usesOf(scenarios).map((use) => ({
-      ...use,
-      id: ids.idOf(use),
-      oldId: vuIdsOf({ scenarios }, use.scenario)(use.vu),
-    }));
+    const uses = usesOf(scenarios).map((use) => ({ ...use, id: ids.idOf(use) }));
     for (const a of uses) {
-      const same = uses.filter((b) => b !== a && (b.id === a.id || b.oldId === a.id));
+      const same = uses.filter((b) => b !== a && b.id === a.id);
       assert.ok(same.every((b) => !overlap(scenarios[a.scenario], scenarios[b.scenario])));
-      const earlier = same.filter(
-        (b) => b.id === a.id && scenarios[b.scenario].startTimeMs < scenarios[a.scenario].startTimeMs,
-      );
+      const earlier = same.filter((b) => scenarios[b.scenario].startTimeMs < scenarios[a.scenario].startTimeMs);
       assert.deepEqual(new Set(ids.usesBefore(a)), new Set(earlier.map(({ scenario, vu }) => ({ scenario, vu }))));
     }
   });

@@ -1,8 +1,7 @@
 // The handle that `sql.open` returns. Its calls block, so one connection serves a VU where Go has a pool.
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { blockOn, measure } from "loadswarm/script";
-import { cancelWith } from "../cancel.ts";
+import { cancelWith, blockOn, measure } from "loadswarm/script";
 import { durationMsOf } from "../duration.ts";
 import { exceptionOf, inGo, timeoutError } from "../go-error.ts";
 import type { Connection, Outcome, Row } from "./connection.ts";

@@ -29,12 +29,8 @@ export class VuIds {
     this.#scenarios = scenarios;
     this.#unplanned = scenarios.map((_, scenario) => vuIdsOf({ scenarios }, scenario));
     const { initial, spare } = idBlocksOf(scenarios);
-    const needed = neededBy(initial);
-    if (scenarios[0]?.firstPlace === undefined) this.#pieces = lowered(initial, needed);
-    else {
-      const firstSpareVu = ({ executor }: Scenario): number => initialVus(executor);
-      this.#pieces = [...packed(initial, 0, () => 0), ...packed(spare, needed, firstSpareVu)];
-    }
+    const firstSpareVu = ({ executor }: Scenario): number => initialVus(executor);
+    this.#pieces = [...packed(initial, 0, () => 0), ...packed(spare, neededBy(initial), firstSpareVu)];
   }
 
   idOf({ scenario, vu }: Use): number {
@@ -96,23 +92,6 @@ function packed(blocks: readonly IdBlock[], lowest: number, firstVuOf: (scenario
         pieces.push({ of, first, end: first + count, firstVu: vuOf(id) });
         id += count;
       }
-  }
-  return pieces;
-}
-
-/** Runs below `PLACEMENT_LEVEL` give the excess only ids that are in no block beside it, as their older agents do. */
-function lowered(blocks: readonly IdBlock[], needed: number): Piece[] {
-  const pieces: Piece[] = [];
-  for (const block of byStart(blocks)) {
-    const taken = [...blocks, ...pieces].filter(({ of }) => of === block.of || overlap(of, block.of));
-    let { end } = block;
-    for (const [first, gapEnd] of gapsIn(0, needed, taken)) {
-      const count = Math.min(gapEnd - first, end - Math.max(needed, block.first));
-      if (count <= 0) break;
-      end -= count;
-      pieces.push({ of: block.of, first, end: first + count, firstVu: end - block.first });
-    }
-    pieces.push({ ...block, end, firstVu: 0 });
   }
   return pieces;
 }
