@@ -14,7 +14,7 @@ const args = process.argv.slice(2);
 const [command = ""] = args;
 /** If this guess is wrong, it costs only a little time. */
 const namesScript =
-  ["run", "publish", "k6"].includes(command) && args.some((arg) => /^[^-=]\S*\.[cm]?[jt]s$/.test(arg));
+  ["run", "publish", "k6"].includes(command) && args.some((arg) => /^(?!https?:)[^-=]\S*\.[cm]?[jt]s$/.test(arg));
 /** A shell passes these file descriptors for `<(…)` or `3>FILE`. `process.execve` would close them. */
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),

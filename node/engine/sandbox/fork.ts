@@ -7,6 +7,12 @@ import { ignoresHangups } from "../../common/hangup.ts";
 import { mayHaveTimestamps } from "../../timing/kernel-timestamps.ts";
 import { restrictionsOf } from "./restrictions.ts";
 
+/**
+ * A spare that has not been taken by then is ended, because it holds 50 MB. With a lower value, a busy machine would start
+ * its sandboxes twice.
+ */
+const MAX_SPARE_MS = 3000;
+
 /** The spare processes, by `keyOf`. They are global because start-spares.ts has a bundle of its own. */
 const spares: Map<string, ChildProcess> = ((globalThis as Record<symbol, Map<string, ChildProcess>>)[
   Symbol.for("loadswarm.spareSandboxes")
@@ -21,12 +27,17 @@ export function forkSandbox(hasNetwork: boolean): ChildProcess {
   return spare;
 }
 
-/** If nobody takes the process, it ends with this one. */
 export function startSpareSandbox(hasNetwork: boolean): void {
   // Its replacement will fail in the same way, and report that.
   const spare = start(hasNetwork).on("error", () => {});
   for (const handle of handlesOf(spare)) handle?.unref();
-  spares.set(keyOf(hasNetwork), spare);
+  const key = keyOf(hasNetwork);
+  spares.set(key, spare);
+  setTimeout(() => {
+    if (spares.get(key) !== spare) return;
+    spares.delete(key);
+    spare.kill("SIGKILL");
+  }, MAX_SPARE_MS).unref();
 }
 
 /** Returns all that a sandbox's restrictions depend on and that a command could still change. */

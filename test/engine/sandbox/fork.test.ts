@@ -18,6 +18,17 @@ it("a spare sandbox is handed out once, and only with its own rights", () => {
   assert.deepEqual([taken, started.length], [[false, true, false], 3]);
 });
 
+it("a spare sandbox that nobody takes is ended, and one that was taken is not", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  startSpareSandbox(false);
+  startSpareSandbox(true);
+  const [untaken] = started.slice(-2);
+  const taken = forkSandbox(true);
+  t.mock.timers.tick(10_000);
+  assert.deepEqual([untaken.killed, taken.killed], [true, false]);
+  assert.notEqual(forkSandbox(false), untaken);
+});
+
 it("a spare sandbox is not used if it has ended, or if the environment has changed", async () => {
   startSpareSandbox(false);
   const ended = started.at(-1);
