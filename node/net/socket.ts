@@ -49,6 +49,7 @@ const resolving = new WeakSet<Socket>();
 const addressBooks = new WeakMap<Socket, AddressBook>();
 const ocspResponses = new WeakMap<Socket, Buffer>();
 const certificates = new WeakMap<Endpoint, PeerCertificate>();
+const matchedNames = new WeakMap<PeerCertificate, string>();
 
 /** Completes the certificate chains that servers send without their intermediate certificates. */
 export interface ChainCompleter {
@@ -243,9 +244,17 @@ function verifying(name: string, network: Network | undefined): ConnectionOption
   return {
     // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
     servername: isIP(name) === 0 ? name : "",
-    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+    checkServerIdentity: (_, certificate) => errorOfName(name, certificate),
     rejectUnauthorized: network?.isInsecure !== true,
   };
+}
+
+/** `leafCertificate` gives one object for the same bytes, so a name that has matched it is not compared again. */
+function errorOfName(name: string, certificate: PeerCertificate): Error | undefined {
+  if (matchedNames.get(certificate) === name) return undefined;
+  const error = checkServerIdentity(name, certificate);
+  if (error === undefined) matchedNames.set(certificate, name);
+  return error;
 }
 
 /** Returns the run's TLS settings for a connection to `endpoint`, whose certificate must have `name`. */

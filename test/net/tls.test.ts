@@ -1,4 +1,5 @@
-// Tests the work that TLS sockets are spared: describing the same certificate again, and allocating for a large write.
+// Tests the work that TLS sockets are spared: describing and matching the same certificate again, allocating for a
+// large write, and formatting an error after the last one.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -7,7 +8,8 @@ import { buffer } from "node:stream/consumers";
 import { it } from "node:test";
 import { createSecureContext, createServer, TLSSocket } from "node:tls";
 import { TargetGuard } from "../../node/net/guard.ts";
-import { endpointOf, openSocket } from "../../node/net/socket.ts";
+import { writeAndDestroy } from "../../node/net/last-write.ts";
+import { endpointOf, openSocket, tlsOptionsOf } from "../../node/net/socket.ts";
 import { CERTIFICATE, KEY, OTHER_CERTIFICATE } from "../engine/certificate.ts";
 import { digestOf, started } from "../protocols/support.ts";
 import { until } from "../support/until.ts";
@@ -27,7 +29,7 @@ async function target(t) {
     await once(socket, "secureConnect");
     return socket;
   };
-  return { server, connected };
+  return { server, endpoint, connected };
 }
 
 it("describes a certificate once, and still refuses a later one with another name", async (t) => {
@@ -39,6 +41,39 @@ it("describes a certificate once, and still refuses a later one with another nam
   for (let i = 0; i < 2; i++) await assert.rejects(connected(), { code: "ERR_TLS_CERT_ALTNAME_INVALID" });
   server.setSecureContext({ key: KEY, cert: CERTIFICATE });
   await connected();
+});
+
+it("matches a name with a certificate once, and still refuses another name", async (t) => {
+  const { endpoint, connected } = await target(t);
+  const certificate = (await connected()).getPeerCertificate();
+  const { subjectaltname } = certificate;
+  const get = t.mock.fn(() => subjectaltname);
+  Object.defineProperty(certificate, "subjectaltname", { get });
+  await connected();
+  assert.equal(get.mock.callCount(), 0);
+  const { checkServerIdentity } = tlsOptionsOf(endpoint, "other.test");
+  for (let i = 0; i < 2; i++) assert.equal(checkServerIdentity("", certificate).code, "ERR_TLS_CERT_ALTNAME_INVALID");
+});
+
+it("sends the last bytes and closes at once, without formatting an error", async (t) => {
+  const { server, connected } = await target(t);
+  const [socket, [peer]] = await Promise.all([connected(), once(server, "secureConnection")]);
+  // Node cancels a write only if no immediate runs between it and the close.
+  await new Promise(setImmediate);
+  const formatted = t.mock.method(Error, "prepareStackTrace").mock;
+  writeAndDestroy(socket, Buffer.from("last"));
+  assert.ok(socket.destroyed);
+  await once(socket, "close");
+  assert.equal(formatted.callCount(), 0);
+  assert.equal(String((await once(peer, "data"))[0]), "last");
+});
+
+it("survives last bytes that come behind a pending write", async (t) => {
+  const { server, connected } = await target(t);
+  const [socket, [peer]] = await Promise.all([connected(), once(server, "secureConnection")]);
+  socket.write("first");
+  writeAndDestroy(socket, Buffer.from("last"));
+  assert.equal(String((await once(peer, "data"))[0]), "first");
 });
 
 it("joins large writes in one buffer, and each socket still sends its own bytes to a slow reader", async (t) => {

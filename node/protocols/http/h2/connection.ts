@@ -192,7 +192,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     if (this.#resets && !this.#isTls) return void this.#socket.resetAndDestroy();
     if (this.#isPrefaceSent) {
       this.#sender.sendGoaway(code);
-      this.#sender.flush();
+      this.#sender.flush(true);
     }
     this.#socket.destroy();
   }

@@ -2,6 +2,7 @@
 // control allows.
 
 import type { Socket } from "node:net";
+import { writeAndDestroy } from "../../../net/last-write.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { Http2Call } from "./call.ts";
@@ -221,15 +222,16 @@ export class Sender {
     process.nextTick(flush, this);
   }
 
-  /** Writes the buffered frames to the socket. */
-  flush(): void {
+  /** Writes the buffered frames to the socket. If `isLast` is true, the socket is then destroyed. */
+  flush(isLast = false): void {
     this.#isScheduled = false;
     if (this.#staged === 0 || this.#socket.destroyed) return;
     const bytes = Buffer.allocUnsafe(this.#staged);
     this.#staging.copy(bytes, 0, 0, this.#staged);
     this.#staged = 0;
     const wasEmpty = this.#socket.writableLength === 0;
-    this.#socket.write(bytes);
+    if (isLast) writeAndDestroy(this.#socket, bytes);
+    else this.#socket.write(bytes);
     if (this.#socket.writableCorked === 0) this.#endWrites(wasEmpty);
   }
 
