@@ -7,6 +7,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { sized } from "./options.ts";
 
 const MAIN = fileURLToPath(new URL("../node/main.ts", import.meta.url));
 /**
@@ -19,10 +20,10 @@ const ENVIRONMENT = {
   MALLOC_MMAP_THRESHOLD_: "32768",
   NODE_COMPILE_CACHE: fileURLToPath(new URL("../node_modules/.cache/node", import.meta.url)),
 };
-const IDLE_MS = 20_000;
+const IDLE_MS = sized(20_000, 500);
 /** The measurement waits this long, so that the swarm has entered idle mode. */
-const SETTLE_MS = 20_000;
-const RUNS = 7;
+const SETTLE_MS = sized(20_000, 0);
+const RUNS = sized(7, 2);
 /** The CPU times in /proc count this many ticks per second (USER_HZ) on every Linux. */
 const USER_HZ = 100;
 
@@ -74,9 +75,9 @@ export async function measureFirstRequest(): Promise<{ medianMs: number; bestMs:
 }
 
 async function firstRequestMs(): Promise<number> {
-  const hit = Promise.withResolvers<number>();
+  let at: number | undefined;
   const server = createServer((_request, response) => {
-    hit.resolve(performance.now());
+    at ??= performance.now();
     response.end("ok");
   });
   server.listen(0, "127.0.0.1");
@@ -87,9 +88,9 @@ async function firstRequestMs(): Promise<number> {
     stdio: "ignore",
     env: ENVIRONMENT,
   });
-  const at = await hit.promise;
   await once(child, "exit");
   server.close();
+  if (at === undefined) throw new Error(`loadswarm run sent no request, and ended with ${child.exitCode}.`);
   return at - from;
 }
 

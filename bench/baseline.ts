@@ -4,10 +4,9 @@
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { checkOutRelease } from "../test/support/released-version.ts";
-import { installInto } from "./installed.ts";
-import { among, positive } from "./peers/command.ts";
+import { installedCommand, ROOT } from "./installed.ts";
+import { count, readOptions, someOf } from "./options.ts";
 import { inTurns, type TimedCommand } from "./peers/in-turns.ts";
 import { K6_SOURCES } from "./peers/k6-sources.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
@@ -16,8 +15,6 @@ import { THREE_STEPS, write } from "./peers/scripts.ts";
 import { type SiteRow, siteRowOf, siteSourceOf, SITE_WORKLOADS } from "./peers/site.ts";
 import { Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
-
-export const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
 /** The steps of a flow, the source of a script without its options, or a row of the benchmark `site`. */
 type Work = readonly object[] | string | SiteRow;
@@ -28,12 +25,14 @@ const FLOWS: Readonly<Record<string, Work>> = {
   script: K6_SOURCES["script-typical"]!,
 };
 
-export async function runBaseline(
-  folder: string | undefined,
-  flags: { only?: string; rounds?: string; seconds?: string },
-): Promise<void> {
-  const rounds = positive(flags.rounds ?? "5", "--rounds");
-  const seconds = positive(flags.seconds ?? "10", "--seconds");
+export async function run(args: string[]): Promise<void> {
+  const rows = someOf([...Object.keys(FLOWS), ...SITE_WORKLOADS], Object.keys(FLOWS));
+  const { only, rounds, seconds, positionals } = readOptions(
+    args,
+    { only: rows, rounds: count(5), seconds: count(10) },
+    1,
+  );
+  const [folder] = positionals;
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
@@ -41,8 +40,7 @@ export async function runBaseline(
     const other =
       folder === undefined ? join(target.folder, "release") : resolve(process.env["INIT_CWD"] ?? ".", folder);
     if (folder === undefined) checkOutRelease(other);
-    const known = [...Object.keys(FLOWS), ...SITE_WORKLOADS];
-    for (const name of among(flags.only ?? Object.keys(FLOWS).join(), known, "--only")) {
+    for (const name of only) {
       const work = FLOWS[name] ?? siteRowOf(name)!;
       const commands = [ROOT, other].map((root) => flowCommand(root, work, target, pins.generator));
       const ratios = await ratiosOf(commands, rounds, seconds, target);
@@ -68,7 +66,7 @@ export function flowCommand(root: string, work: Work, target: Target, pin: Pin):
   const url = target.urls[row?.port ?? "plain"];
   if (row !== null) copyFileSync(join(target.folder, "upload.bin"), join(cwd, "upload.bin"));
   const trust = row === null ? [] : [`SSL_CERT_FILE=${target.authority}`];
-  const installed = ["env", `XDG_CACHE_HOME=${cwd}`, ...trust, process.execPath, installInto(cwd, root)];
+  const installed = ["env", ...trust, ...installedCommand([], root)];
   const command: TimedCommand = (seconds) => {
     const scenario = { executor: "constant-vus", vus: row?.vus ?? CONNECTIONS, duration: `${seconds}s` };
     const plan = { name: "baseline", target: url, scenarios: { one: { ...scenario, flow } } };
@@ -79,7 +77,7 @@ export function flowCommand(root: string, work: Work, target: Target, pin: Pin):
         : [write(cwd, "plan.json", JSON.stringify(plan))];
     return { argv: pinned(pin, [...installed, "run", ...source, "--workers", "1"]), cwd };
   };
-  // The first start makes the bundles and fills the compile cache.
+  // The first start fills the compile cache.
   const [program, ...args] = command(1).argv;
   spawnSync(program!, args, { cwd });
   return command;

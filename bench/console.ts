@@ -1,5 +1,5 @@
 // Measures the console: its size, how soon it shows charts, and what an open page costs its agent.
-// Run it as `node bench/console.ts`. It needs Linux and a `chromium` on PATH.
+// It needs Linux and a `chromium` on PATH.
 
 import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -11,20 +11,23 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
+import { readOptions, sized } from "./options.ts";
 
 const STEPS = 20;
 /** The run is this old when the measurement begins, so that its summary has points to send. */
-const SETTLE_MS = Number(process.env["SETTLE_SECONDS"] ?? 60) * 1000;
-const WINDOW_MS = 15_000;
-const ROUNDS = 2;
-const LOADS = 5;
+const SETTLE_MS = Number(process.env["SETTLE_SECONDS"] ?? sized(60, 3)) * 1000;
+const WINDOW_MS = sized(15_000, 500);
+const ROUNDS = sized(2, 1);
+const LOADS = sized(5, 1);
 const QUIET = "gpu quic background-networking component-update sync".split(" ").map((name) => `--disable-${name}`);
 
-export async function run(): Promise<void> {
+export async function run(args: string[]): Promise<void> {
+  readOptions(args, {});
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const executablePath = folders.map((folder) => join(folder, "chromium")).find((path) => existsSync(path));
   if (executablePath === undefined) throw new Error("chromium is not on PATH");
-  const target = createServer((_request, response) => response.end());
+  let requests = 0;
+  const target = createServer((_request, response) => response.end(() => requests++));
   await once(target.listen(0, "127.0.0.1"), "listening");
   const processes = new AgentProcesses();
   const state = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
@@ -34,6 +37,7 @@ export async function run(): Promise<void> {
     await sleep(SETTLE_MS);
     await measureLoads(browser, agent.apiUrl);
     await measureCost(browser, agent);
+    if (requests === 0) throw new Error("The run sent no request.");
   } finally {
     await Promise.all([browser.close(), processes.killAll()]);
     target.close();
@@ -107,5 +111,3 @@ async function measureCost(browser: Browser, { apiUrl }: AgentProcess): Promise<
   const parts = `${open.toFixed(1)} % with it, ${closed.toFixed(1)} % without`;
   console.log(`an open console: ${(open - closed).toFixed(1)} % of a core of its agent (${parts})`);
 }
-
-if (import.meta.main) await run();

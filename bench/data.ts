@@ -10,16 +10,17 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
 import { MAX_FILES_BYTES } from "../node/loader/files/blobs.ts";
+import { readOptions, sized } from "./options.ts";
 
 const MAIN = fileURLToPath(new URL("../node/main.ts", import.meta.url));
 const ENVIRONMENT = {
   ...process.env,
   NODE_COMPILE_CACHE: fileURLToPath(new URL("../node_modules/.cache/node", import.meta.url)),
 };
-const AGENTS = 3;
+const AGENTS = sized(3, 1);
 const VUS = 24;
-const ROWS = 1_000_000;
-const BODY_BYTES = 50_000_000;
+const ROWS = sized(1_000_000, 20_000);
+const BODY_BYTES = sized(50_000_000, 1_000_000);
 const GOALS = { firstRequestMs: 10_000, memoryPerFileSize: 2, timeForTenfoldRows: 12, refusalMs: 1_000 };
 
 interface Load {
@@ -38,7 +39,8 @@ interface Cost {
 }
 
 /** Returns true if all goals are met. Memory is compared with a swarm that runs the same plan with a tiny file. */
-export async function runData(): Promise<boolean> {
+export async function run(args: string[]): Promise<boolean> {
+  readOptions(args, {});
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
   const results: boolean[] = [];
   const report = (name: string, value: number, goal: number, unit: string): void => {
@@ -56,9 +58,9 @@ export async function runData(): Promise<boolean> {
   };
   try {
     const [tiny, csv] = [table(folder, "csv", 1_000), table(folder, "csv", ROWS)];
-    const whole = await compare("a million CSV rows", tiny, csv, 1);
-    await compare("a million CSV rows", tiny, csv, 4);
-    await compare("a million JSON rows", tiny, table(folder, "json", ROWS), 1);
+    const whole = await compare(`${ROWS} CSV rows`, tiny, csv, 1);
+    await compare(`${ROWS} CSV rows`, tiny, csv, 4);
+    await compare(`${ROWS} JSON rows`, tiny, table(folder, "json", ROWS), 1);
     await compare("a body", body(folder, 1), body(folder, BODY_BYTES), 4);
     const tenth = await measure(table(folder, "csv", ROWS / 10), 1);
     report("ten times the rows", whole.firstRequestMs / tenth.firstRequestMs, GOALS.timeForTenfoldRows, "x the time");

@@ -4,12 +4,17 @@
 import { encodeFrame } from "../node/wire/codec.ts";
 import { measureFirstRequest, measureIdle } from "./agent.ts";
 import { measureFollowing, measureGather } from "./gather.ts";
+import { readOptions, sized } from "./options.ts";
 import { measureRecording, measureSeriesMemory } from "./recording.ts";
 import { measurePush, measureReading } from "./remote-write.ts";
 import { measureReplication } from "./replication.ts";
 import { measureSplit } from "./split.ts";
 
-export async function printFigures(): Promise<void> {
+const AGENTS = sized(3000, 100);
+const NAMES = sized(1000, 10);
+
+export async function run(args: string[]): Promise<void> {
+  readOptions(args, {});
   const split = measureSplit();
   console.log(
     `next own arrival            ${split.walkNs.toFixed(1)} ns (with its time on a ramp: ${split.scheduleNs.toFixed(1)} ns)`,
@@ -29,22 +34,22 @@ export async function printFigures(): Promise<void> {
     `idle agent                  ${idle.cpuPercent.toFixed(2)} % of a core, ${idle.rssMB.toFixed(0)} MB resident`,
   );
   for (const crashedEvery of [0, 100]) {
-    const { simulatedMs, cpuMs, frames, reported } = measureGather(3000, crashedEvery);
-    const name = crashedEvery === 0 ? "summary of 3,000 agents    " : "the same, 1 % just crashed ";
+    const { simulatedMs, cpuMs, frames, reported } = measureGather(AGENTS, crashedEvery);
+    const name = crashedEvery === 0 ? `summary of ${AGENTS} agents`.padEnd(27) : "the same, 1 % just crashed ";
     console.log(
       `${name} ${simulatedMs} ms simulated, results of ${reported}, ${frames} frames, ${cpuMs.toFixed(0)} ms CPU of all`,
     );
   }
   for (const withTables of [false, true]) {
-    for (const held of [500, 5000]) {
+    for (const held of sized([500, 5000], [50])) {
       const { cpuMs, sentBytes } = measureFollowing(held, withTables);
       const name = `following ${held} series${withTables ? ", tables" : ""}`.padEnd(27);
       console.log(`${name} ${cpuMs.toFixed(1)} ms CPU and ${(sentBytes / 1000).toFixed(1)} kB an agent and second`);
     }
   }
-  const { bytesPerSecond, newestBehindSeconds } = measureReplication(1000, encodeFrame);
+  const { bytesPerSecond, newestBehindSeconds } = measureReplication(NAMES, encodeFrame);
   console.log(
-    `reports of 1,000 names      ${(bytesPerSecond / 1000).toFixed(0)} kB/s to all replicas, the newest at most ${newestBehindSeconds} s behind`,
+    `${`reports of ${NAMES} names`.padEnd(27)} ${(bytesPerSecond / 1000).toFixed(0)} kB/s to all replicas, the newest at most ${newestBehindSeconds} s behind`,
   );
   const reading = measureReading();
   console.log(

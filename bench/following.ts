@@ -3,13 +3,15 @@
 // Before and between them, the processes do all their work but skip their idle time (skip-idle.c), which needs `cc`.
 
 import { execFileSync, spawn } from "node:child_process";
-import { openSync, readdirSync, readSync, writeFileSync, writeSync } from "node:fs";
+import { mkdtempDisposableSync, openSync, readdirSync, readSync, writeFileSync, writeSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
 import { call, fetchRuns, fetchSummary } from "../node/client/client.ts";
 import type { Summary } from "../node/core/summary-type.ts";
-import { install, installedCommand, PASS_VARIABLES } from "./installed.ts";
+import { installed, installedCommand, PASS_VARIABLES } from "./installed.ts";
+import { IS_SMALL, readOptions, sized } from "./options.ts";
 import { getItem } from "./peers/k6-sources.ts";
 import { childrenOf, readIf } from "./peers/measure.ts";
 import { write } from "./peers/scripts.ts";
@@ -17,7 +19,8 @@ import { Target } from "./peers/target.ts";
 
 const AGENTS = 3;
 const RATE = 15;
-const MINUTES = [10, 70] as const;
+const MINUTES = sized([10, 70], [10, 30]);
+const MINUTE_MS = sized(60_000, 1000);
 const MAX_RATIO = 1.1;
 const SCENARIO = { executor: "constant-arrival-rate", rate: RATE, preAllocatedVUs: 15, duration: "75m" };
 const FOLLOWED = "followed agent with its sandbox";
@@ -68,12 +71,14 @@ class SkippingClock {
   }
 }
 
-export async function run(): Promise<boolean> {
-  const folder = install();
-  const clock = new SkippingClock(folder);
+export async function run(given: string[]): Promise<boolean> {
+  readOptions(given, {});
+  const { launcher, env: ofPackage } = installed();
+  using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
+  const clock = new SkippingClock(folder.path);
   const target = await Target.start(null);
-  const agents = new AgentProcesses(installedCommand().at(-1));
-  const env = { ...process.env, ...clock.env, NODE_OPTIONS: PASS_VARIABLES, XDG_CACHE_HOME: folder };
+  const agents = new AgentProcesses(launcher);
+  const env = { ...process.env, ...clock.env, ...ofPackage, NODE_OPTIONS: PASS_VARIABLES };
   try {
     const { apiUrl } = await startSwarm(agents, env);
     const source = `${getItem("named")}export const options = ${JSON.stringify({ scenarios: { one: SCENARIO } })};\n`;
@@ -92,12 +97,13 @@ export async function run(): Promise<boolean> {
     const uses: Map<string, number>[] = [];
     for (const minute of MINUTES) {
       // The last seconds before the minute pass in real time too, so that it has no work left over from the skipping.
-      await clock.skipTo(startMs + 60_000 * (minute - 1) - 5000);
-      await clock.waitUntil(startMs + 60_000 * (minute - 1));
+      await clock.skipTo(startMs + MINUTE_MS * (minute - 1) - MINUTE_MS / 12);
+      await clock.waitUntil(startMs + MINUTE_MS * (minute - 1));
       uses.push(await measureMinute(minute, clock, target));
     }
     if (command.exitCode !== null) throw new Error("The command has stopped following the run.");
     const { durationSeconds, requests, agents: counts, series } = (await summaryAt(apiUrl))!;
+    if (requests.total === requests.failed) throw new Error("The target has answered no request.");
     const history = `${requests.total} requests, ${series.length} points and ${counts.lost} lost agents`;
     console.log(`After ${durationSeconds.toFixed(0)} s, the run has ${history}.`);
     return report(uses[0]!, uses[1]!);
@@ -134,11 +140,11 @@ async function startOfRun(apiUrl: string, clock: SkippingClock): Promise<number>
 async function measureMinute(minute: number, clock: SkippingClock, target: Target): Promise<Map<string, number>> {
   console.log(`Minute ${minute} begins.`);
   const [fromMs, counted, before] = [clock.nowMs(), await target.counted(), cpuMsByPart()];
-  await clock.waitUntil(fromMs + 60_000);
+  await clock.waitUntil(fromMs + MINUTE_MS);
   const [seconds, after] = [(clock.nowMs() - fromMs) / 1000, cpuMsByPart()];
   const rate = ((await target.counted()) - counted - 1) / seconds;
   console.log(`Minute ${minute} has ended, with ${rate.toFixed(1)} requests/s at the target.`);
-  if (Math.abs(rate / RATE - 1) > 0.01) throw new Error(`The rate of ${RATE}/s did not hold.`);
+  if (!IS_SMALL && Math.abs(rate / RATE - 1) > 0.01) throw new Error(`The rate of ${RATE}/s did not hold.`);
   return new Map([...after].map(([part, ms]) => [part, (ms - before.get(part)!) / seconds]));
 }
 
@@ -169,7 +175,7 @@ function report(early: ReadonlyMap<string, number>, late: ReadonlyMap<string, nu
     console.log(`  ${part}: ${ms.toFixed(1)} and ${late.get(part)!.toFixed(1)} ms/s, ${ratioOf(part).toFixed(2)} x`);
   const ratio = ratioOf(FOLLOWED);
   console.log(
-    `a followed agent's CPU in its 70th minute, over its 10th: ${ratio.toFixed(2)} (goal: at most ${MAX_RATIO})`,
+    `a followed agent's CPU in its ${MINUTES[1]}th minute, over its ${MINUTES[0]}th: ${ratio.toFixed(2)} (goal: at most ${MAX_RATIO})`,
   );
   return ratio <= MAX_RATIO;
 }

@@ -12,11 +12,12 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../node/core/summary-type.ts";
 import { installedCommand } from "./installed.ts";
+import { readOptions, sized } from "./options.ts";
 
 const LATENCIES_MS: Readonly<Record<string, number>> = { home: 150, search: 200, item: 250, cart: 300, pay: 350 };
-const [BASELINES, UNCHANGED, SLOWER] = [5, 30, 10];
+const [BASELINES, UNCHANGED, SLOWER] = sized([5, 30, 10], [1, 1, 1]);
 /** This many runs are sent at a time. More would finish sooner, and disturb each other more. */
-const AT_ONCE = 5;
+const AT_ONCE = sized(5, 1);
 /** Each response takes up to this fraction longer, and each run has a factor of its own of up to the second. */
 const [REQUEST_NOISE, RUN_NOISE] = [0.1, 0.02];
 
@@ -32,8 +33,11 @@ async function inGroups<T>(count: number, make: (i: number) => Promise<T>): Prom
   return all;
 }
 
-export async function run(): Promise<boolean> {
+export async function run(args: string[]): Promise<boolean> {
+  readOptions(args, {});
+  let requests = 0;
   await using target = createServer((request, response) => {
+    requests++;
     const [, name, factor] = request.url!.split("/");
     setTimeout(() => response.end(), LATENCIES_MS[name!]! * Number(factor) * (1 + REQUEST_NOISE * Math.random()));
   });
@@ -41,9 +45,9 @@ export async function run(): Promise<boolean> {
   const [base, api] = [`http://127.0.0.1:${await portOf(target)}`, `127.0.0.1:${await portOf(probe)}`];
   await probe[Symbol.asyncDispose]();
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
-  const [program, ...args] = installedCommand();
+  const [program, ...first] = installedCommand();
   const start = (...more: string[]) =>
-    spawn(program, [...args, ...more], { cwd: folder.path, stdio: ["ignore", "ignore", "pipe"] });
+    spawn(program, [...first, ...more], { cwd: folder.path, stdio: ["ignore", "ignore", "pipe"] });
   using agent = start("agent", "--api", api, "--listen", "127.0.0.1:0", "--workers", "1", "--state-dir", "state");
   agent.stderr.resume();
   while (!(await fetch(`http://${api}/readyz`).catch(() => null))?.ok) {
@@ -64,8 +68,9 @@ export async function run(): Promise<boolean> {
   // The baselines must have passed, so a group in which the machine stalled is followed by another.
   const baselines: string[] = [];
   for (let group = 0; baselines.length < BASELINES; group++) {
-    if (group === 5) throw new Error("the machine is too busy to send the baselines");
+    if (group * BASELINES === 25) throw new Error("the machine is too busy to send the baselines");
     const all = await inGroups(BASELINES, (i) => publish(`base-${group}-${i}`, null, []));
+    if (requests === 0) throw new Error("the runs sent no request");
     for (const [i, { outcome, generator }] of all.entries())
       if (outcome!.exitCode === 0 && generator.verdict !== "bottleneck") baselines.push(`base-${group}-${i}.json`);
   }
@@ -74,7 +79,8 @@ export async function run(): Promise<boolean> {
   const slower = await inGroups(SLOWER, (i) => publish(`slow-${i}`, names[i % names.length]!, flags));
   const alarms = unchanged.filter(({ outcome }) => outcome!.exitCode !== 0);
   const found = slower.filter(
-    ({ outcome }, i) => outcome!.exitCode === 99 && outcome!.reasons[0]!.includes(`: ${names[i % names.length]} `),
+    ({ outcome, baseline }, i) =>
+      outcome!.exitCode === 99 && baseline?.worse[0]?.metric.endsWith(`{name:${names[i % names.length]}}`),
   );
   for (const { outcome } of [...alarms, ...slower]) console.log(outcome!.exitCode, outcome!.reasons[0] ?? "passed");
   console.log(`${alarms.length} of ${UNCHANGED} unchanged runs failed`);

@@ -5,14 +5,19 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { type Installed, installedPackage } from "../test/support/installed-package.ts";
+import { IS_SMALL } from "./options.ts";
 
-const ROOT = join(import.meta.dirname, "..");
+export const ROOT = join(import.meta.dirname, "..");
 const PARTS = ["package.json", "node", "proto", "sim", "examples"];
 
 /** With this value of NODE_OPTIONS, an agent's sandboxes have the same changed time as the agent. */
 export const PASS_VARIABLES = `--import=${new URL("pass-variables.mjs", import.meta.url).href}`;
 
-let home: string | undefined;
+type Package = Pick<Installed, "launcher" | "env">;
+
+/** Each checkout is installed once. Small runs share the package of the tests, because installing costs more than they do. */
+const packages = new Map<string, Package>(IS_SMALL ? [[ROOT, await installedPackage()]] : []);
 
 /** Copies the package below `folder`, with a link to the checkout's dependencies, and returns its launcher. */
 export function installInto(folder: string, checkout = ROOT): string {
@@ -22,21 +27,24 @@ export function installInto(folder: string, checkout = ROOT): string {
   return join(root, "node", "package", "launcher.mjs");
 }
 
-/** Installs the package for `installedCommand`. `change` gets the package's folder before the bundles are made. */
-export function install(change?: (root: string) => void): string {
-  const folder = (home = mkdtempSync(join(tmpdir(), "loadswarm-bench-")));
+/** Installs a checkout for `installed`. `change` gets the package's folder before the bundles are made. */
+export function install(checkout: string, change?: (root: string) => void): void {
+  const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
   process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-  installInto(folder);
+  packages.set(checkout, { launcher: installInto(folder, checkout), env: { XDG_CACHE_HOME: folder } });
   change?.(join(folder, "node_modules", "loadswarm"));
   // The first start makes the bundles.
-  const [program, ...args] = installedCommand();
+  const [program, ...args] = installedCommand([], checkout);
   execFileSync(program, [...args, "--version"]);
-  return folder;
+}
+
+export function installed(checkout = ROOT): Package {
+  if (!packages.has(checkout)) install(checkout);
+  return packages.get(checkout)!;
 }
 
 /** Returns the start of a command line. `nodeFlags` are passed to Node. */
-export function installedCommand(nodeFlags: readonly string[] = []): [string, ...string[]] {
-  home ??= install();
-  const launcher = join(home, "node_modules", "loadswarm", "node", "package", "launcher.mjs");
-  return ["env", `XDG_CACHE_HOME=${home}`, process.execPath, ...nodeFlags, launcher];
+export function installedCommand(nodeFlags: readonly string[] = [], checkout = ROOT): [string, ...string[]] {
+  const { launcher, env } = installed(checkout);
+  return ["env", `XDG_CACHE_HOME=${env.XDG_CACHE_HOME}`, process.execPath, ...nodeFlags, launcher];
 }

@@ -1,8 +1,9 @@
 // Implements `npm run bench -- journeys`, which measures what control steps cost. A flow with a choice, a loop and a
 // condition takes turns with a flat flow that sends the same requests, so that a slow minute affects both.
 
-import { flowCommand, ratiosOf, ROOT } from "./baseline.ts";
-import { positive } from "./peers/command.ts";
+import { flowCommand, ratiosOf } from "./baseline.ts";
+import { ROOT } from "./installed.ts";
+import { count, readOptions } from "./options.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
 import { Target } from "./peers/target.ts";
@@ -29,9 +30,8 @@ const NESTED = [
 ];
 
 /** Returns true if the goal is met. */
-export async function runJourneys(flags: { rounds?: string; seconds?: string }): Promise<boolean> {
-  const rounds = positive(flags.rounds ?? "5", "--rounds");
-  const seconds = positive(flags.seconds ?? "10", "--seconds");
+export async function run(args: string[]): Promise<boolean> {
+  const { rounds, seconds } = readOptions(args, { rounds: count(5), seconds: count(10) });
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);

@@ -3,10 +3,9 @@
 
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
-import { install, installedCommand } from "./installed.ts";
-import { among, positive } from "./peers/command.ts";
+import { installed, installedCommand } from "./installed.ts";
+import { count, readOptions, someOf } from "./options.ts";
 import { getItem, TYPICAL } from "./peers/k6-sources.ts";
 import { childrenOf, measure, readIf } from "./peers/measure.ts";
 import { median, withRange } from "./peers/results.ts";
@@ -47,32 +46,24 @@ interface Use {
 }
 
 export async function run(args: string[]): Promise<boolean> {
-  const { values } = parseArgs({
-    args,
-    options: {
-      only: { type: "string", default: Object.keys(ROWS).join() },
-      tools: { type: "string", default: "k6,loadswarm" },
-      rounds: { type: "string", default: "3" },
-      skip: { type: "string", default: "15" },
-      seconds: { type: "string", default: "20" },
-    },
+  const { only, tools, rounds, ...period } = readOptions(args, {
+    only: someOf(Object.keys(ROWS)),
+    tools: someOf(["k6", "loadswarm"]),
+    rounds: count(3),
+    skip: count(15),
+    seconds: count(20),
   });
-  const period = { skip: positive(values.skip, "--skip"), seconds: positive(values.seconds, "--seconds") };
-  const rounds = positive(values.rounds, "--rounds");
-  const tools = among(values.tools, ["k6", "loadswarm"], "--tools");
-  const names = among(values.only, Object.keys(ROWS), "--only");
-  const cacheFolder = install();
   const target = await Target.start(null);
   let isReached = true;
   try {
-    for (const name of names) {
+    for (const name of only) {
       const row = ROWS[name]!;
       const file = write(target.folder, "script.js", scriptOf(row, period));
       const flags = ["run", "--quiet", "--no-usage-report", "-e", `BASE=${target.urls.plain}`, file];
       const run = (tool: string): Promise<Use> =>
         tool === "k6"
           ? useOf([k6Path(), ...flags, "--address", "127.0.0.1:0"], target, period)
-          : onAgents(cacheFolder, (url) => useOf([...installedCommand(), "k6", ...flags, "--to", url], target, period));
+          : onAgents((url) => useOf([...installedCommand(), "k6", ...flags, "--to", url], target, period));
       const micros: Record<string, number[]> = { k6: [], loadswarm: [] };
       for (let round = 0; round < rounds; round++)
         for (const tool of round % 2 === 0 ? tools : tools.toReversed()) {
@@ -104,10 +95,10 @@ function scriptOf({ rate, source }: Row, { skip, seconds }: Period): string {
 }
 
 /** Starts new agents, so that no row gains from code that an earlier one has had compiled. */
-async function onAgents(cacheFolder: string, use: (apiUrl: string) => Promise<Use>): Promise<Use> {
-  const agents = new AgentProcesses(installedCommand().at(-1));
+async function onAgents(use: (apiUrl: string) => Promise<Use>): Promise<Use> {
+  const agents = new AgentProcesses(installed().launcher);
   const options = {
-    env: { ...process.env, XDG_CACHE_HOME: cacheFolder },
+    env: { ...process.env, ...installed().env },
     flags: ["--workers", "1", "--allow-scripts"],
   };
   try {

@@ -1,7 +1,7 @@
 // Implements `npm run bench -- limit`, which compares a script at full speed with wrk, and shows what kernel timing costs.
 
 import { installedCommand } from "./installed.ts";
-import { among, type PeersFlags, positive } from "./peers/command.ts";
+import { count, readOptions, someOf } from "./options.ts";
 import { inTurns, type TimedCommand } from "./peers/in-turns.ts";
 import { GET_AND_CHECK } from "./peers/k6-sources.ts";
 import { measure } from "./peers/measure.ts";
@@ -14,7 +14,8 @@ import { CONNECTIONS } from "./peers/tools.ts";
 const PORTS = ["plain", "tls"] as const;
 const TIMEOUT_MS = 60_000;
 
-export async function runLimit({ only = PORTS.join(), rounds = "3", seconds = "4" }: PeersFlags): Promise<void> {
+export async function run(args: string[]): Promise<void> {
+  const { only, rounds, seconds } = readOptions(args, { only: someOf(PORTS), rounds: count(3), seconds: count(4) });
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
@@ -24,7 +25,7 @@ export async function runLimit({ only = PORTS.join(), rounds = "3", seconds = "4
     (argumentsFor: (duration: string) => string[]): TimedCommand =>
     (testSeconds) => ({ argv: pinned(pins.generator, argumentsFor(`${testSeconds}s`)), cwd: target.folder });
   try {
-    for (const port of among(only, PORTS, "--only")) {
+    for (const port of only) {
       const url = target.urls[port];
       const ours = [...installedCommand(), "run", script, "-e", `BASE=${url}`, "--workers", "1"];
       const commands = [
@@ -34,9 +35,7 @@ export async function runLimit({ only = PORTS.join(), rounds = "3", seconds = "4
       ];
       // The first start fills the compile cache.
       await measure(commands[0]!(1), TIMEOUT_MS);
-      const speeds = await Array.fromAsync({ length: positive(rounds, "--rounds") }, () =>
-        inTurns(commands, positive(seconds, "--seconds"), target),
-      );
+      const speeds = await Array.fromAsync({ length: rounds }, () => inTurns(commands, seconds, target));
       const ratiosTo = (other: number): number[] =>
         speeds.map((round) => round[0]!.perCpuSecond / round[other]!.perCpuSecond);
       const own = withRange(speeds.map(([first]) => first!.perCpuSecond));

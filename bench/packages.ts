@@ -4,16 +4,16 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
 import { checkOutRelease } from "../test/support/released-version.ts";
-import { installedCommand, installInto } from "./installed.ts";
+import { installedCommand } from "./installed.ts";
+import { count, readOptions, sized, someOf } from "./options.ts";
 import { measure } from "./peers/measure.ts";
 import { median, withRange } from "./peers/results.ts";
 import { Target } from "./peers/target.ts";
 
 const TIMEOUT_MS = 300_000;
-const VUS = 1000;
-const BUSY_VUS = 50;
+const VUS = sized(1000, 3);
+const BUSY_VUS = sized(50, 2);
 /** A copy may cost this many times what one costs in plain Node. */
 const MAX_FACTOR = 1.5;
 /** In plain Node, a request of one of 50 copies of axios costs this many times that of a single one. */
@@ -51,25 +51,24 @@ type Variant = "copied" | "shared" | "released";
 interface Bench {
   readonly target: Target;
   readonly folder: string;
-  readonly released: readonly string[];
+  /** This is the checkout of the variant "released". */
+  readonly other: string;
   readonly rounds: number;
 }
 
-export async function run(): Promise<boolean> {
-  const options = { only: { type: "string" }, rounds: { type: "string", default: "3" } } as const;
-  const { values, positionals } = parseArgs({ allowPositionals: true, options });
-  const { only, rounds } = values;
+export async function run(args: string[]): Promise<boolean> {
+  const names = someOf(["axios", "mongodb", "requests", "plain"] as const);
+  const { only, rounds, positionals } = readOptions(args, { only: names, rounds: count(3) }, 1);
   const target = await Target.start(null);
   try {
     const folder = join(target.folder, "project");
     mkdirSync(folder);
     const wanted = Object.entries(PACKAGES).map(([name, { version }]) => `${name}@${version}`);
-    execFileSync("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...wanted]);
-    const other = resolve(process.env["INIT_CWD"] ?? ".", positionals[1] ?? join(target.folder, "release"));
-    if (positionals[1] === undefined) checkOutRelease(other);
-    const launcher = installInto(join(target.folder, "installed"), other);
-    const released = ["env", `XDG_CACHE_HOME=${target.folder}`, process.execPath, launcher];
-    const bench = { target, folder, released, rounds: Number(rounds) };
+    if (only.some((name) => name !== "plain"))
+      execFileSync("npm", ["install", "--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund", ...wanted]);
+    const other = resolve(process.env["INIT_CWD"] ?? ".", positionals[0] ?? join(target.folder, "release"));
+    if (positionals[0] === undefined) checkOutRelease(other);
+    const bench = { target, folder, other, rounds };
     const rows = {
       axios: () => compareCopies(bench, "axios"),
       mongodb: () => compareCopies(bench, "mongodb"),
@@ -77,8 +76,7 @@ export async function run(): Promise<boolean> {
       plain: () => comparePlain(bench),
     };
     let isMet = true;
-    for (const [name, compare] of Object.entries(rows))
-      if (only === undefined || only.split(",").includes(name)) isMet = (await compare()) && isMet;
+    for (const name of only) isMet = (await rows[name]()) && isMet;
     return isMet;
   } finally {
     await target.stop();
@@ -91,19 +89,13 @@ function scriptOf(head: string, work: string): string {
     export default ${work.includes("await") ? "async" : ""} function () { ${work} }`;
 }
 
-async function costOf(
-  { target, folder, released }: Bench,
-  variant: Variant,
-  source: string,
-  vus: number,
-  each: number,
-) {
+async function costOf({ target, folder, other }: Bench, variant: Variant, source: string, vus: number, each: number) {
   const manifest = variant === "shared" ? { loadswarm: { shared: Object.keys(PACKAGES) } } : {};
   writeFileSync(join(folder, "package.json"), JSON.stringify(manifest));
   writeFileSync(join(folder, "script.js"), source);
   const variables = [`BASE=${target.urls.plain}`, `VUS=${vus}`, `EACH=${each}`].flatMap((one) => ["-e", one]);
   const argv = [
-    ...(variant === "released" ? released : installedCommand()),
+    ...(variant === "released" ? installedCommand([], other) : installedCommand()),
     "run",
     "script.js",
     "--script-memory",
@@ -171,7 +163,13 @@ const ratiosOf = (costs: { cpuSeconds: number }[], others: { cpuSeconds: number 
 
 async function compareRequests(bench: Bench): Promise<boolean> {
   const source = scriptOf(PACKAGES.axios.head, PACKAGES.axios.work);
-  const [copied, shared, released] = await inTurns(bench, ["copied", "shared", "released"], source, BUSY_VUS, 400);
+  const [copied, shared, released] = await inTurns(
+    bench,
+    ["copied", "shared", "released"],
+    source,
+    BUSY_VUS,
+    sized(400, 2),
+  );
   const maxRatio = MAX_FACTOR * REQUEST_FACTOR_IN_NODE;
   const isCheap = report("axios's requests, copied", ratiosOf(copied!, shared!), "x the CPU of shared", maxRatio);
   return report("axios's requests, shared", ratiosOf(shared!, released!), "x the last release", 1 + NOISE) && isCheap;
@@ -183,7 +181,7 @@ async function comparePlain(bench: Bench): Promise<boolean> {
     ["copied", "released"],
     scriptOf("", "http.get(__ENV.BASE);"),
     BUSY_VUS,
-    4000,
+    sized(4000, 2),
   );
   return report("no packages", ratiosOf(own!, released!), "x the last release", 1 + NOISE);
 }

@@ -10,10 +10,11 @@ import { createHttpPost } from "../node/outputs/remote-write/http-post.ts";
 import { RemoteWriteSender } from "../node/outputs/remote-write/sender.ts";
 import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
 import { freePort } from "../test/support/free-port.ts";
+import { readOptions, sized } from "./options.ts";
 import { busySketch, COUNTERS, HISTOGRAMS, read } from "./remote-write.ts";
 
-const AGENTS = 200;
-const INTERVAL_MS = 5000;
+const AGENTS = sized(200, 2);
+const INTERVAL_MS = sized(5000, 100);
 /** The first rounds are not measured, because creating a series costs several times as much as appending to it. */
 const WARM_UP_ROUNDS = 2;
 const ROUNDS = 8;
@@ -114,6 +115,7 @@ async function measure(url: string, pid: number): Promise<void> {
   const counts = agents.map(({ sender }) => sender.counts());
   const sent = counts.reduce((sum, one) => sum + one.sent, 0);
   const lost = counts.reduce((sum, one) => sum + one.rejected + one.expired, 0);
+  if (sent === 0) throw new Error("Prometheus has accepted no point.");
   const series = AGENTS * (COUNTERS + HISTOGRAMS);
   const ownPercent = (100 * (own.user + own.system)) / 1e6 / seconds;
   console.log(
@@ -125,7 +127,8 @@ async function measure(url: string, pid: number): Promise<void> {
   console.log(`each sender   ${(ownPercent / AGENTS).toFixed(3)} % of a core`);
 }
 
-export async function runReceiver(): Promise<void> {
+export async function run(args: string[]): Promise<void> {
+  readOptions(args, {});
   if (BINARY === undefined) throw new Error("Prometheus is not installed (apt-get install prometheus)");
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
   const { url, child } = await startPrometheus(folder);

@@ -14,16 +14,15 @@ import { SharedClock } from "../node/timing/clock.ts";
 import "../node/tools/table.ts";
 
 export type MemoryProbe =
-  | { readonly kind: "names"; readonly names: number; readonly origin: string }
+  | { readonly kind: "names"; readonly names: number; readonly origin: string; readonly runMs: number }
   | { readonly kind: "tag-values"; readonly from: number; readonly to: number };
 
-const RUN_MS = 6000;
 const VUS = 50;
 
 /** Returns how much a real load thread grows in a run. There is no engine, whose reports would count as well. */
-async function growthOfThread(names: number, origin: string): Promise<number> {
+async function growthOfThread(names: number, origin: string, runMs: number): Promise<number> {
   const flow = Array.from({ length: names }, (_, i) => ({ get: `/items/${i}` }));
-  const scenarios = { browse: { executor: "constant-vus", vus: VUS, duration: `${RUN_MS}ms`, flow } };
+  const scenarios = { browse: { executor: "constant-vus", vus: VUS, duration: `${runMs}ms`, flow } };
   const parsed = parsePlan(JSON.stringify({ name: "bench", target: origin, scenarios }));
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.faults));
   const { plan } = parsed;
@@ -56,7 +55,7 @@ async function growthOfThread(names: number, origin: string): Promise<number> {
     thread: 0,
     ranges: [],
   };
-  const run = { run: "bench", plan, startAtMs, endAtMs: startAtMs + RUN_MS, graceMs: 0, ignoresLease: true };
+  const run = { run: "bench", plan, startAtMs, endAtMs: startAtMs + runMs, graceMs: 0, ignoresLease: true };
   pool.post(0, { kind: "start", ...run, ...shares, shape, memory: allocateArena(shape) });
   await finished;
   const after = process.memoryUsage.rss();
@@ -88,5 +87,7 @@ function growthOverTagValues(from: number, to: number): number {
 
 const probe = JSON.parse(process.argv[2]!) as MemoryProbe;
 console.log(
-  probe.kind === "names" ? await growthOfThread(probe.names, probe.origin) : growthOverTagValues(probe.from, probe.to),
+  probe.kind === "names"
+    ? await growthOfThread(probe.names, probe.origin, probe.runMs)
+    : growthOverTagValues(probe.from, probe.to),
 );

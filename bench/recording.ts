@@ -8,12 +8,13 @@ import { promisify } from "node:util";
 import { allocateArena, Arena } from "../node/engine/recording/arena.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { BUCKETS, Sketch, STATS } from "../node/metrics/sketch.ts";
+import { sized } from "./options.ts";
 import { median } from "./peers/results.ts";
 import type { MemoryProbe } from "./recording-memory.ts";
 
 const VALUES = 1 << 16;
-const TURNS = 60;
-const ROUNDS = 9;
+const TURNS = sized(60, 1);
+const ROUNDS = sized(9, 1);
 
 export interface RecordingCost {
   /** The costs are medians over several rounds, without the cost of the measuring loop. */
@@ -79,9 +80,10 @@ export async function measureSeriesMemory(): Promise<SeriesMemory> {
   });
   await once(target.listen(0, "127.0.0.1"), "listening");
   const origin = `http://127.0.0.1:${(target.address() as AddressInfo).port}`;
-  const oneMB = await probeMB({ kind: "names", names: 1, origin });
-  const namesMB = (await probeMB({ kind: "names", names: 1000, origin })) - oneMB;
-  return { namesMB, tagValuesMB: await probeMB({ kind: "tag-values", from: 10_000, to: 1_000_000 }) };
+  const runMs = sized(6000, 500);
+  const oneMB = await probeMB({ kind: "names", names: 1, origin, runMs });
+  const namesMB = (await probeMB({ kind: "names", names: 1000, origin, runMs })) - oneMB;
+  return { namesMB, tagValuesMB: await probeMB({ kind: "tag-values", from: 10_000, to: sized(1_000_000, 20_000) }) };
 }
 
 /** Each probe has a process of its own, because resident memory is known only for a whole process. */

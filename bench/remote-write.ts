@@ -14,14 +14,15 @@ import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
 import { compress } from "../node/outputs/remote-write/snappy.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import "../node/tools/table.ts";
+import { sized } from "./options.ts";
 import { median } from "./peers/results.ts";
 
 export const COUNTERS = 200;
 export const HISTOGRAMS = 50;
 /** This is the default interval between two pushes. */
 const INTERVAL_MS = 5000;
-const PUSHES = 500;
-const WARM_UP = 200;
+const PUSHES = sized(500, 20);
+const WARM_UP = sized(200, 0);
 const BATCH = 20;
 /** This many observations fill about 130 buckets of a histogram, as some minutes of API traffic do. */
 const OBSERVATIONS = 20_000;
@@ -85,7 +86,7 @@ export function busySketch(seed: number): Sketch {
 /** The counts of this many load threads are merged before every push. */
 const THREADS = 4;
 const REQUESTS = 20;
-const READS = 60;
+const READS = sized(60, 1);
 
 /** Measures the CPU time of merging the load threads' counts for a plan of 20 requests. */
 export function measureReading(): { readonly cpuMs: number; readonly series: number } {

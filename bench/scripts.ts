@@ -6,8 +6,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { buildSync } from "esbuild";
 import { installedCommand } from "./installed.ts";
+import { readOptions, sized, someOf } from "./options.ts";
 import { GET_AND_CHECK, IMPORTS } from "./peers/k6-sources.ts";
-import { measure } from "./peers/measure.ts";
+import { hasFinished, measure } from "./peers/measure.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median, withRange } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
@@ -16,10 +17,10 @@ import { k6Path } from "./peers/tools.ts";
 
 const TIMEOUT_MS = 180_000;
 const MAX_MEMORY_SHARE = 0.25;
-const MANY_VUS = 10_000;
+const MANY_VUS = sized(10_000, 10);
 const MIN_OUTPUT_RATIO = 3;
 /** Each tool writes about 3 kB for each request, so its file has about a gigabyte. */
-const OUTPUT_REQUESTS = 300_000;
+const OUTPUT_REQUESTS = sized(300_000, 100);
 
 const IDLE_VUS = `${IMPORTS}
 export const options = { scenarios: { load: { executor: "per-vu-iterations", vus: ${MANY_VUS}, iterations: 3 } } };
@@ -36,7 +37,7 @@ ${["acorn", "parse5", "papaparse", "jmespath", "@xmldom/xmldom"].map((name, i) =
 export default () => expect(http.get(__ENV.BASE, { headers: parse("name: " + faker.string.alpha(5)) }).status).to.equal(200);
 `;
 
-const CSV_ROWS = 400_000;
+const CSV_ROWS = sized(400_000, 100);
 const CSV_READER = `${IMPORTS} import { open } from "k6/experimental/fs"; import csv from "k6/experimental/csv";
 const parser = new csv.Parser(await open("rows.csv"));
 export default async function () {
@@ -57,7 +58,8 @@ interface Bench {
 }
 
 /** Returns true if every goal is met. */
-export async function runScripts(only?: string): Promise<boolean> {
+export async function run(args: string[]): Promise<boolean> {
+  const { only } = readOptions(args, { only: someOf(["memory", "out", "bundle", "csv"] as const) });
   const k6 = k6Path();
   const pins = cores();
   pinSelfToTargetCore(pins);
@@ -68,11 +70,10 @@ export async function runScripts(only?: string): Promise<boolean> {
   };
   try {
     // The first start fills loadswarm's compile cache and the page cache.
-    for (const tool of TOOLS) await run(bench, tool, GET_AND_CHECK, ["--iterations", "1"]);
+    for (const tool of TOOLS) await runTool(bench, tool, GET_AND_CHECK, ["--iterations", "1"]);
     let isMet = true;
     const rows = { memory: compareMemory, out: compareOutput, bundle: compareBundle, csv: compareCsv };
-    for (const [name, compare] of Object.entries(rows))
-      if (only === undefined || only.split(",").includes(name)) isMet = (await compare(bench)) && isMet;
+    for (const name of only) isMet = (await rows[name](bench)) && isMet;
     return isMet;
   } finally {
     await bench.target.stop();
@@ -80,7 +81,7 @@ export async function runScripts(only?: string): Promise<boolean> {
 }
 
 /** Returns the cost of a run, and the number of requests that the target counted. */
-async function run(bench: Bench, tool: Tool, source: string, flags: string[]) {
+async function runTool(bench: Bench, tool: Tool, source: string, flags: string[]) {
   const { target } = bench;
   const file = write(target.folder, "script.js", source);
   const start =
@@ -96,7 +97,7 @@ async function run(bench: Bench, tool: Tool, source: string, flags: string[]) {
   const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
   const cost = await measure({ argv, cwd: target.folder }, TIMEOUT_MS, { onMemory });
   const requests = (await target.counted()) - before - 1;
-  if (cost.exitCode !== 0 || requests === 0) throw new Error(`${tool} exited with ${cost.exitCode}: ${cost.output}`);
+  if (!hasFinished(cost) || requests === 0) throw new Error(`${tool} exited with ${cost.exitCode}: ${cost.output}`);
   return { ...cost, residentMB, requests };
 }
 
@@ -122,7 +123,7 @@ function report(
 
 async function compareMemory(bench: Bench): Promise<boolean> {
   const figures = await inTurns(1, async (tool) => {
-    const { residentMB, requests } = await run(bench, tool, IDLE_VUS, []);
+    const { residentMB, requests } = await runTool(bench, tool, IDLE_VUS, []);
     if (requests < MANY_VUS) throw new Error(`${tool} sent only ${requests} requests.`);
     return residentMB;
   });
@@ -137,7 +138,7 @@ async function compareOutput(bench: Bench): Promise<boolean> {
   const file = join(bench.target.folder, "samples.json");
   const flags = ["--vus", "50", "--iterations", String(OUTPUT_REQUESTS), "--out", `json=${file}`];
   const figures = await inTurns(1, async (tool) => {
-    const { requests, userSeconds, systemSeconds } = await run(bench, tool, GET_AND_CHECK, flags);
+    const { requests, userSeconds, systemSeconds } = await runTool(bench, tool, GET_AND_CHECK, flags);
     const samples = Number(execFileSync("grep", ["-cF", '{"metric":"http_reqs","type":"Point"', file]));
     rmSync(file);
     if (samples !== requests) throw new Error(`${tool} wrote ${samples} samples for ${requests} requests.`);
@@ -161,7 +162,12 @@ async function compareBundle(bench: Bench): Promise<boolean> {
   });
   const source = outputFiles[0]!.text;
   // The first start compiles the script, and the later ones find it in the cache.
-  const { userSeconds, systemSeconds } = await run(bench, "loadswarm", source, ["--vus", "10", "--iterations", "10"]);
+  const { userSeconds, systemSeconds } = await runTool(bench, "loadswarm", source, [
+    "--vus",
+    "10",
+    "--iterations",
+    "10",
+  ]);
   console.log(`First start    loadswarm ${Math.round(1000 * (userSeconds + systemSeconds))} ms of CPU time`);
   return compareCost(bench, "Large bundle", source, 10, { cpu: 1, memory: 1.5 });
 }
@@ -181,8 +187,8 @@ async function compareCost(
   goals: Record<"cpu" | "memory", number>,
 ): Promise<boolean> {
   const memory: Record<Tool, number[]> = { loadswarm: [], k6: [] };
-  const cpu = await inTurns(3, async (tool) => {
-    const cost = await run(bench, tool, source, ["--vus", String(vus), "--iterations", String(vus)]);
+  const cpu = await inTurns(sized(3, 1), async (tool) => {
+    const cost = await runTool(bench, tool, source, ["--vus", String(vus), "--iterations", String(vus)]);
     memory[tool].push(cost.peakMB);
     return 1000 * (cost.userSeconds + cost.systemSeconds);
   });

@@ -4,9 +4,10 @@
 import { RateCurve } from "../node/plan/schedule/curve.ts";
 import { OwnArrivals } from "../node/plan/schedule/schedule.ts";
 import { cut, StripeWalk } from "../node/plan/schedule/stripe.ts";
+import { sized } from "./options.ts";
 
-const STEPS = 5_000_000;
-const ROUNDS = 5;
+const STEPS = sized(5_000_000, 1000);
+const ROUNDS = sized(5, 1);
 
 export interface SplitCost {
   /** The costs are per owned arrival, as medians of interleaved rounds. */

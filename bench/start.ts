@@ -9,11 +9,10 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { AgentProcesses, untilMembers } from "../node/cli/local/spawn-agents.ts";
 import { checkOutRelease } from "../test/support/released-version.ts";
 import { installInto } from "./installed.ts";
-import { among, positive } from "./peers/command.ts";
+import { count, readOptions, someOf } from "./options.ts";
 import { GET_AND_CHECK } from "./peers/k6-sources.ts";
 import { type Command, measure } from "./peers/measure.ts";
 import { median, withRange } from "./peers/results.ts";
@@ -60,11 +59,7 @@ interface Tool {
 }
 
 export async function run(args: string[]): Promise<boolean> {
-  const { values } = parseArgs({
-    args,
-    options: { only: { type: "string", default: Object.keys(ROWS).join() }, rounds: { type: "string", default: "7" } },
-  });
-  const rounds = positive(values.rounds, "--rounds");
+  const { only, rounds } = readOptions(args, { only: someOf(Object.keys(ROWS)), rounds: count(7) });
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
   await using target = await Target.start(folder.path);
   checkOutRelease(join(folder.path, "checkout"));
@@ -73,7 +68,7 @@ export async function run(args: string[]): Promise<boolean> {
     installed("release", folder.path, join(folder.path, "checkout")),
   ];
   let isReached = true;
-  for (const name of among(values.only, Object.keys(ROWS), "--only")) {
+  for (const name of only) {
     const row = ROWS[name]!;
     await using swarms = new AsyncDisposableStack();
     const tools = await Promise.all(versions.map((tool) => runnerOf(tool, row, swarms)));

@@ -3,9 +3,8 @@
 // runs of a round share one core at the same time, because the speed of a shared machine changes within seconds.
 
 import { join, resolve } from "node:path";
-import { parseArgs } from "node:util";
-import { ROOT } from "./baseline.ts";
-import { positive } from "./peers/command.ts";
+import { ROOT } from "./installed.ts";
+import { anyText, count, readOptions } from "./options.ts";
 import { measure } from "./peers/measure.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
@@ -25,14 +24,15 @@ interface Variant {
 
 /** Returns true if the goal is met. */
 export async function run(args: string[]): Promise<boolean> {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({ args, options: { rounds: text, requests: text, from: text } });
-  const rounds = positive(values.rounds ?? "5", "--rounds");
-  const requests = positive(values.requests ?? "500000", "--requests");
+  const { rounds, requests, from } = readOptions(args, {
+    rounds: count(5),
+    requests: count(500_000, 100),
+    from: anyText,
+  });
   const variants: Variant[] = [
     { name: "traced", root: ROOT, trace: { sample: 0.01 } },
     { name: "plain", root: ROOT },
-    ...(values.from ? [{ name: "other checkout", root: resolve(process.env["INIT_CWD"] ?? ".", values.from) }] : []),
+    ...(from ? [{ name: "other checkout", root: resolve(process.env["INIT_CWD"] ?? ".", from) }] : []),
   ];
   const pins = cores();
   pinSelfToTargetCore(pins);
@@ -55,7 +55,7 @@ export async function run(args: string[]): Promise<boolean> {
     }
     const ratioOf = (i: number): number => median(costsUs.map((row) => row[i]! / row[i + 1]!));
     console.log(`A traced request costs ${ratioOf(0).toFixed(2)} x a plain one. The goal is at most ${GOAL}.`);
-    if (values.from) console.log(`A plain request costs ${ratioOf(1).toFixed(2)} x that of the other checkout.`);
+    if (from) console.log(`A plain request costs ${ratioOf(1).toFixed(2)} x that of the other checkout.`);
     return ratioOf(0) <= GOAL;
   } finally {
     await target.stop();

@@ -9,6 +9,7 @@ import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { HistogramMode } from "../../node/outputs/remote-write/series-table.ts";
 import { DashboardView, secondsOf } from "../../test/support/grafana.ts";
 import { Prometheus, prometheusMissing, type Result } from "../../test/support/prometheus.ts";
+import { sized } from "../options.ts";
 import { usageOf } from "../swarm/usage.ts";
 import { fill, PUSH_SECONDS, RUN_ID } from "./fill.ts";
 import { type Sample, sampleAgents } from "./sample.ts";
@@ -118,8 +119,8 @@ async function measure(sample: Sample, kind: HistogramMode, settings: Settings):
 export async function run(args: string[]): Promise<boolean> {
   if (prometheusMissing !== null) throw new Error(prometheusMissing);
   const options = {
-    agents: { type: "string", default: "200" },
-    rounds: { type: "string", default: "3" },
+    agents: { type: "string", default: sized("200", "2") },
+    rounds: { type: "string", default: sized("3", "1") },
     only: { type: "string", default: PAGES.map(({ name }) => name).join() },
     histograms: { type: "string", default: "native,classic" },
     from: { type: "string", default: fileURLToPath(new URL("../../dashboards/json", import.meta.url)) },

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { HistogramMode } from "../../node/outputs/remote-write/series-table.ts";
 import { Prometheus, type Result } from "../../test/support/prometheus.ts";
+import { sized } from "../options.ts";
 
 export interface Sample extends Readonly<Record<HistogramMode, readonly Result[]>> {
   /** One agent of a large swarm pushes these for all. */
@@ -15,7 +16,7 @@ export interface Sample extends Readonly<Record<HistogramMode, readonly Result[]
 
 const STEPS = { browse: 7, search: 7, order: 6 };
 /** Each request of an agent gets 400 responses. Its histogram has more gaps than in a long run, and costs more to add up. */
-export const SAMPLE_SECONDS = 10;
+export const SAMPLE_SECONDS = sized(10, 3);
 const RATE_PER_AGENT = 40;
 const FOR_ALL = /^loadswarm_(threshold_|swarm_request|merged_)/;
 
@@ -41,7 +42,8 @@ function createTarget() {
 export async function sampleAgents(): Promise<Sample> {
   const prometheus = await Prometheus.start();
   const processes = new AgentProcesses();
-  const target = createTarget();
+  let requests = 0;
+  const target = createTarget().on("request", () => requests++);
   try {
     await once(target.listen(0, "127.0.0.1"), "listening");
     const env = { ...process.env, LOADSWARM_REMOTE_WRITE_URL: `${prometheus.url}/api/v1/write` };
@@ -61,6 +63,7 @@ export async function sampleAgents(): Promise<Sample> {
     await publish(lean, RATE_PER_AGENT / 4);
     const endMs = (await publish(native, 2 * RATE_PER_AGENT)) + 1000 * SAMPLE_SECONDS;
     await sleep(endMs + 1000 - Date.now());
+    if (requests === 0) throw new Error("the agents sent no request");
     const seriesOf = async (instance: string, isForAll: boolean) => {
       // The series are read just before the end of the run, while its gauges still exist.
       const all = await prometheus.query(`{instance="${instance}"}`, endMs / 1000 - 0.5);

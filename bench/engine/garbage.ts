@@ -1,14 +1,16 @@
 // Measures the fraction of a run's CPU time that goes into garbage collection, from V8's own trace.
 
-import { runOurs, type SteadyFlags, steadyOf, withTarget } from "./ours.ts";
+import { readOptions } from "../options.ts";
+import { runOurs, steadyOptions, withTarget } from "./ours.ts";
 
 const SECONDS = 10;
 const MAX_PERCENT = 2;
 
-export function runGarbage(flags: SteadyFlags): Promise<boolean> {
+export function run(args: string[]): Promise<boolean> {
+  const steady = readOptions(args, steadyOptions(SECONDS));
   let text = "";
   return withTarget(async ({ target, pin }) => {
-    const load = { url: target.urls.plain, ...steadyOf(flags, SECONDS) };
+    const load = { url: target.urls.plain, ...steady };
     const onText = (more: string) => void (text += more);
     const { summary, cost } = await runOurs(load, { target, pin, nodeFlags: ["--trace-gc"], onText });
     const pausesMs = Array.from(

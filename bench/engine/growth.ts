@@ -1,13 +1,14 @@
 // Implements `npm run bench -- growth`, which runs each dimension of a test at its usual size and at ten times that.
 // The CPU time per unit of work should stay about the same.
 
+import { readOptions, sized, someOf } from "../options.ts";
 import { CATALOG_PATH, LARGE_CATALOG_PATH } from "../peers/bodies.ts";
-import { among } from "../peers/command.ts";
 import { CATALOG_CHECKS } from "../peers/scripts.ts";
 import { type OursOptions, runScenario, withTarget } from "./ours.ts";
 
-const SECONDS = 10;
-const RATE = 10_000;
+const SECONDS = sized(10, 1);
+const VUS = sized(1000, 10);
+const RATE = sized(10_000, 1000);
 /** More data fits the processor's caches less well, so a unit of work may cost this many times as much. */
 const MAX_RATIO = 1.5;
 
@@ -27,10 +28,10 @@ function atRate(rate: number, flow: readonly object[]): object {
 /** Each dimension keeps its request rate, because the cost of a request depends on the rate. */
 const DIMENSIONS: Readonly<Record<string, Dimension>> = {
   vus: {
-    title: "1,000 and 10,000 VUs",
+    title: `${VUS} and ${10 * VUS} VUs`,
     scenario: (times) => ({
       executor: "constant-vus",
-      vus: 1000 * times,
+      vus: VUS * times,
       flow: [{ get: "/" }, { think: `${100 * times}ms` }],
     }),
   },
@@ -49,22 +50,22 @@ const DIMENSIONS: Readonly<Record<string, Dimension>> = {
   size: {
     title: "17 and 170 kB of JSON",
     scenario: (times) =>
-      atRate(1000, [{ get: times === 1 ? CATALOG_PATH : LARGE_CATALOG_PATH, expect: CATALOG_CHECKS }]),
+      atRate(RATE / 10, [{ get: times === 1 ? CATALOG_PATH : LARGE_CATALOG_PATH, expect: CATALOG_CHECKS }]),
     units: (times) => times,
   },
   duration: {
-    title: "10 and 100 seconds",
+    title: `${SECONDS} and ${10 * SECONDS} seconds`,
     scenario: () => atRate(RATE, [{ get: "/" }]),
     seconds: (times) => SECONDS * times,
   },
 };
 
 /** Returns true if no cost grows faster than the work. */
-export function runGrowth(only: string | undefined): Promise<boolean> {
-  const keys = only === undefined ? Object.keys(DIMENSIONS) : among(only, Object.keys(DIMENSIONS), "--only");
+export function run(args: string[]): Promise<boolean> {
+  const { only } = readOptions(args, { only: someOf(Object.keys(DIMENSIONS)) });
   return withTarget(async (options) => {
     let isLinear = true;
-    for (const dimension of keys.map((key) => DIMENSIONS[key]!)) {
+    for (const dimension of only.map((key) => DIMENSIONS[key]!)) {
       const [usual, large] = [await costOf(dimension, 1, options), await costOf(dimension, 10, options)];
       const ratio = large.micros / usual.micros / (dimension.units?.(10) ?? 1);
       isLinear &&= ratio <= MAX_RATIO;

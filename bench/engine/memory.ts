@@ -5,11 +5,12 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { installedCommand } from "../installed.ts";
+import { count, readOptions } from "../options.ts";
 import { GET_AND_CHECK } from "../peers/k6-sources.ts";
-import { measure } from "../peers/measure.ts";
+import { hasFinished, measure } from "../peers/measure.ts";
 import { write } from "../peers/scripts.ts";
 import { Target } from "../peers/target.ts";
-import { type OursOptions, runFile, runOurs, type Steady, type SteadyFlags, steadyOf } from "./ours.ts";
+import { type OursOptions, runFile, runOurs, type Steady, steadyOptions } from "./ours.ts";
 
 const SECONDS = 25 * 60;
 /** The slope is that of the last 15 of 25 minutes, because buffers, connections and compiled code settle before. */
@@ -42,8 +43,8 @@ const LOADS: Readonly<Record<string, (asked: Asked, options: OursOptions) => Pro
     const args = `--headless --only-summary -u ${LOCUST_USERS} -r ${LOCUST_USERS} -t ${seconds}s -H ${urls.plain}`;
     const argv = [...installedCommand(), "locust", ...args.split(" ")];
     const command = { argv, cwd: folder, env: { LOADSWARM_PYTHON: PYTHON } };
-    const { exitCode, output } = await measure(command, 1000 * (seconds + LOCUST_GRACE_SECONDS), options);
-    if (exitCode !== 0) throw new Error(`loadswarm locust ended with exit code ${exitCode}: ${output}`);
+    const cost = await measure(command, 1000 * (seconds + LOCUST_GRACE_SECONDS), options);
+    if (!hasFinished(cost)) throw new Error(`loadswarm locust ended with exit code ${cost.exitCode}: ${cost.output}`);
   },
 };
 
@@ -63,18 +64,23 @@ interface Sample {
 }
 
 /** Runs the named load, or all of them. Returns true if each stayed level. */
-export async function runMemory(name: string, flags: SteadyFlags): Promise<boolean> {
+export async function run(args: string[]): Promise<boolean> {
+  // Even a small run needs a sample for each tenth of its time.
+  const { positionals, ...asked } = readOptions(
+    args,
+    { ...steadyOptions(SECONDS, RATE), seconds: count(SECONDS, 13) },
+    1,
+  );
+  const [name = "all"] = positionals;
   const all = Object.keys(LOADS);
   if (name !== "all" && !all.includes(name)) throw new Error(`memory: ${name} is not one of ${all.join(", ")}`);
-  const asked = steadyOf(flags, SECONDS, RATE);
   const [minutes, measured] = [1, MEASURED_SHARE].map((share) => Number(((share * asked.seconds) / 60).toFixed(1)));
   console.log(`The limit is ${MAX_MB_PER_MINUTE} MB/min in the last ${measured} of ${minutes} minutes.`);
   const results = (name === "all" ? all : [name]).map((one) =>
-    isLevel(one, one === "locust" ? { ...asked, rate: asked.rate * LOCUST_SHARE } : asked).catch((error: Error) => {
-      console.log(`${one} failed: ${error.message}`);
-      return false;
-    }),
+    isLevel(one, one === "locust" ? { ...asked, rate: asked.rate * LOCUST_SHARE } : asked),
   );
+  // The other loads go on if one fails.
+  await Promise.allSettled(results);
   return (await Promise.all(results)).every(Boolean);
 }
 

@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { installedCommand } from "../installed.ts";
-import { positive } from "../peers/command.ts";
+import { count } from "../options.ts";
 import { type Cost, type Listener, measure } from "../peers/measure.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { write } from "../peers/scripts.ts";
@@ -26,16 +26,9 @@ export interface OursOptions extends Listener {
   readonly nodeFlags?: readonly string[];
 }
 
-/** These are the flags of a constant-rate benchmark, as text from the command line. */
-export interface SteadyFlags {
-  readonly rate?: string;
-  readonly seconds?: string;
-  readonly precision: string;
-}
-
-export function steadyOf(flags: SteadyFlags, usualSeconds: number, usualRate = 20_000): Omit<Steady, "url"> {
-  const { rate = String(usualRate), seconds = String(usualSeconds), precision } = flags;
-  return { rate: positive(rate, "--rate"), seconds: positive(seconds, "--seconds"), precision };
+/** Returns the options of a benchmark at a constant rate. */
+export function steadyOptions(usualSeconds: number, usualRate = 20_000) {
+  return { rate: count(usualRate, 400), seconds: count(usualSeconds, 2), precision: (text = "normal") => text };
 }
 
 export interface Result {
@@ -72,7 +65,10 @@ export async function runFile(args: readonly string[], seconds: number, options:
     "--json",
     json,
   ]);
+  const before = await options.target.counted();
   const cost = await measure({ argv, cwd: folder }, seconds * 1000 + GRACE_MS, options);
+  // Asking for the count is a request too.
+  if ((await options.target.counted()) === before + 1) throw new Error(`loadswarm run sent no request: ${cost.output}`);
   try {
     return { summary: JSON.parse(readFileSync(json, "utf8")) as Summary, cost };
   } catch (cause) {

@@ -2,8 +2,9 @@
 // arrived.
 
 import type { Trend } from "../../node/core/summary-type.ts";
+import { readOptions } from "../options.ts";
 import { binned, pacingOf, variationOf } from "../peers/pacing.ts";
-import { runOurs, type SteadyFlags, steadyOf, withTarget } from "./ours.ts";
+import { runOurs, steadyOptions, withTarget } from "./ours.ts";
 import { stolenSeconds } from "./stolen.ts";
 
 const SECONDS = 60;
@@ -11,8 +12,8 @@ const SECONDS = 60;
 const LIMITS_MS: Readonly<Record<string, number>> = { normal: 1.5, high: 0.9 };
 
 /** Returns true if all counts are equal, nothing was dropped and the pacing error is within its limit. */
-export function runSteady(flags: SteadyFlags): Promise<boolean> {
-  const steady = steadyOf(flags, SECONDS);
+export function run(args: string[]): Promise<boolean> {
+  const steady = readOptions(args, steadyOptions(SECONDS));
   const { rate, seconds, precision } = steady;
   return withTarget(async ({ target, pin }) => {
     const load = { url: target.urls.logged, ...steady };

@@ -2,12 +2,13 @@
 // 10,000 VUs on one load thread is loadswarm's own.
 
 import type { Trend } from "../../node/core/summary-type.ts";
+import { readOptions, sized } from "../options.ts";
 import { IMPORTS } from "../peers/k6-sources.ts";
 import { write } from "../peers/scripts.ts";
 import { type Result, runFile, runScenario, withTarget } from "./ours.ts";
 
-const VUS = 10_000;
-const SECONDS = 8;
+const VUS = sized(10_000, 10);
+const SECONDS = sized(8, 2);
 const TRENDS = ["duration", "blocked", "connecting", "sending", "waiting", "receiving"];
 const STATISTICS = ["med", "p(90)", "p(99)", "max"] as const;
 
@@ -20,12 +21,13 @@ export default function () {
 }
 `;
 
-export function runThink(): Promise<void> {
+export function run(args: string[]): Promise<void> {
+  readOptions(args, {});
   return withTarget(async (options) => {
     const { folder, urls } = options.target;
-    const run = (flow: object[]) => runScenario({ executor: "constant-vus", vus: VUS, flow }, SECONDS, options);
-    print("A request and then a pause", await run([{ get: "/" }, THINK]));
-    print("A pause and then a request", await run([THINK, { get: "/" }]));
+    const runFlow = (flow: object[]) => runScenario({ executor: "constant-vus", vus: VUS, flow }, SECONDS, options);
+    print("A request and then a pause", await runFlow([{ get: "/" }, THINK]));
+    print("A pause and then a request", await runFlow([THINK, { get: "/" }]));
     print(
       "A script",
       await runFile([write(folder, "script.js", SCRIPT), "-e", `BASE=${urls.plain}`], SECONDS, options),

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { group, http, jmx } from "../../test/support/jmx.ts";
 import { installedCommand } from "../installed.ts";
+import { count, readOptions } from "../options.ts";
 import { measure } from "../peers/measure.ts";
 import { Target } from "../peers/target.ts";
 
@@ -36,11 +36,8 @@ async function measured(target: Target, argv: string[], cwd: string, warmupSecon
   return result;
 }
 
-export async function run(): Promise<void> {
-  const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
-  const { values } = parseArgs({ allowPositionals: true, options: { warmup: text("60"), seconds: text("20") } });
-  const warmupSeconds = Number(values.warmup);
-  const seconds = Number(values.seconds);
+export async function run(args: string[]): Promise<void> {
+  const { warmup: warmupSeconds, seconds } = readOptions(args, { warmup: count(60), seconds: count(20) });
   const target = await Target.start(null);
   const cwd = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
   try {

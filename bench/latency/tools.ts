@@ -7,6 +7,7 @@ import { JMETER } from "../../test/support/jmeter.ts";
 import { element, group, http, jmx } from "../../test/support/jmx.ts";
 import { LOCUST_2 } from "../../test/support/python.ts";
 import { installedCommand } from "../installed.ts";
+import { findTool } from "../peers/tools.ts";
 
 export interface Test {
   readonly url: string;
@@ -28,6 +29,7 @@ export interface Tool {
 /** Users pause for a random time up to this, so that they do not move in step. */
 const MAX_PAUSE_MS = 2000;
 const BIN = join(process.env["LOADSWARM_BENCH"] ?? join(homedir(), ".cache/loadswarm-bench"), "bin");
+const K6 = findTool({ binary: "k6" }) ?? join(BIN, "k6");
 const JMETER_JAR = join(JMETER.home, "bin/ApacheJMeter.jar");
 
 const read = (folder: string, name: string): string => readFileSync(join(folder, name), "utf8");
@@ -129,7 +131,7 @@ const jmeter: Tool = {
 
 export const TOOLS: Readonly<Record<string, Tool>> = {
   loadswarm: k6(process.execPath, () => [...installedCommand(), "k6"]),
-  k6: k6(join(BIN, "k6"), () => [join(BIN, "k6")]),
+  k6: k6(K6, () => [K6]),
   Locust: locust,
   Artillery: artillery,
   JMeter: jmeter,

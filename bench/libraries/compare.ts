@@ -7,12 +7,11 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { WebSocketServer } from "ws";
-import { ROOT } from "../baseline.ts";
 import { table } from "../data.ts";
-import { among, positive } from "../peers/command.ts";
-import { measure } from "../peers/measure.ts";
+import { ROOT } from "../installed.ts";
+import { count, readOptions, sized, someOf } from "../options.ts";
+import { hasFinished, measure } from "../peers/measure.ts";
 import { median } from "../peers/results.ts";
 
 /** Maps each file of ours to the file in this folder that replaces it. */
@@ -70,10 +69,7 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
 };
 
 export async function run(args: string[]): Promise<void> {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text } });
-  const names = among(values.only ?? Object.keys(WORKLOADS).join(), Object.keys(WORKLOADS), "--only");
-  const rounds = positive(values.rounds ?? "3", "--rounds");
+  const { only, rounds } = readOptions(args, { only: someOf(Object.keys(WORKLOADS)), rounds: count(3) });
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
   const target = await startTarget();
   const costOf = async (root: string, { library, plan }: Workload, size: number): Promise<Cost> => {
@@ -84,22 +80,23 @@ export async function run(args: string[]): Promise<void> {
     const env = { LIBRARY: library, NODE_COMPILE_CACHE: join(folder, "cache") };
     target.received = 0;
     const cost = await measure({ argv, env, cwd: folder }, TIMEOUT_MS);
-    if (cost.exitCode !== 0 || target.received !== expected)
+    if (!hasFinished(cost) || target.received !== expected)
       throw new Error(`the target received ${target.received} of ${expected}: ${cost.output}`);
     return { "µs of CPU": (cost.userSeconds + cost.systemSeconds) * 1e6, kB: cost.peakMB * 1024 };
   };
   try {
     const roots = [ROOT, copyWithLibraries(join(folder, "copy"))];
-    for (const name of names) {
+    for (const name of only) {
       const workload = WORKLOADS[name]!;
+      const size = sized(workload.size, 2 * VUS);
       const costs: Cost[][] = [[], []];
       // The first start fills the compile cache.
       for (const root of roots) await costOf(root, workload, VUS);
       for (let round = 0; round < rounds; round++) {
         for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) {
           const base = await costOf(roots[i]!, workload, VUS);
-          const full = await costOf(roots[i]!, workload, workload.size);
-          const each = (figure: keyof Cost): number => (full[figure] - base[figure]) / (workload.size - VUS);
+          const full = await costOf(roots[i]!, workload, size);
+          const each = (figure: keyof Cost): number => (full[figure] - base[figure]) / (size - VUS);
           costs[i]!.push({ "µs of CPU": each("µs of CPU"), kB: each("kB") });
         }
       }

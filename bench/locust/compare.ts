@@ -5,9 +5,9 @@ import { spawn } from "node:child_process";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { freePort } from "../../test/support/free-port.ts";
 import { installedCommand } from "../installed.ts";
+import { count, readOptions, sized, someOf } from "../options.ts";
 import { measure } from "../peers/measure.ts";
 import { Target } from "../peers/target.ts";
 
@@ -15,7 +15,7 @@ const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadsw
 const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [...installedCommand(), "locust"] };
 /** Requests count only after this time, because starting is measured separately. */
 const WARMUP_SECONDS = 2;
-const WAITING_USERS = 10_000;
+const WAITING_USERS = sized(10_000, 10);
 
 type Tool = keyof typeof TOOLS;
 
@@ -85,7 +85,7 @@ async function compareMemory(target: Target, seconds: number): Promise<void> {
     });
   // With one user, the two differ by the agent.
   const agentMB = (await residentOf("loadswarm", 1, 4)) - (await residentOf("Locust", 1, 4));
-  const lastsSeconds = 20 + seconds;
+  const lastsSeconds = sized(20, 5) + seconds;
   const theirs = await residentOf("Locust", WAITING_USERS, lastsSeconds);
   const ours = await residentOf("loadswarm", WAITING_USERS, lastsSeconds);
   console.log(
@@ -111,14 +111,14 @@ async function startSwarm(stack: DisposableStack): Promise<string> {
   throw new Error("the agents did not form a swarm");
 }
 
-async function compareMessages(target: Target, users: string, rounds: number, seconds: number): Promise<void> {
+async function compareMessages(target: Target, users: number, rounds: number, seconds: number): Promise<void> {
   using stack = new DisposableStack();
   const commands = [
     { name: "Locust, --processes 3", argv: [...TOOLS.Locust, "--processes", "3"] },
     { name: "loadswarm, --processes 3", argv: [...TOOLS.loadswarm, "--processes", "3"] },
     { name: "loadswarm, three agents", argv: [...TOOLS.loadswarm, "--to", await startSwarm(stack)] },
   ].map((command) => ({ ...command, mediansMs: [] as number[] }));
-  const args = `-f messages.py --headless --only-summary -u ${users} -r ${users} -t ${WARMUP_SECONDS + seconds}s`;
+  const args = `-f messages.py --headless --only-summary -u ${users} -r ${users} -t ${WARMUP_SECONDS + seconds + sized(0, 3)}s`;
   for (let round = 0; round < rounds; round++) {
     for (const { name, argv, mediansMs } of commands) {
       let output = "";
@@ -138,22 +138,19 @@ async function compareMessages(target: Target, users: string, rounds: number, se
   }
 }
 
-export async function run(): Promise<void> {
-  const text = (fallback: string) => ({ type: "string", default: fallback }) as const;
-  const options = {
-    only: text("Http,Fast,memory,messages"),
-    rounds: text("3"),
-    seconds: text("10"),
-    users: text("60"),
-  };
-  const { values } = parseArgs({ allowPositionals: true, options });
+export async function run(args: string[]): Promise<void> {
+  const { only, rounds, seconds, users } = readOptions(args, {
+    only: someOf(["Http", "Fast", "memory", "messages"]),
+    rounds: count(3),
+    seconds: count(10),
+    users: count(60, 3),
+  });
   const target = await Target.start(null);
   try {
-    for (const name of values.only.split(",")) {
-      if (name === "memory") await compareMemory(target, Number(values.seconds));
-      else if (name === "messages")
-        await compareMessages(target, values.users, Number(values.rounds), Number(values.seconds));
-      else await compareCpu(target, name, Number(values.rounds), Number(values.seconds));
+    for (const name of only) {
+      if (name === "memory") await compareMemory(target, seconds);
+      else if (name === "messages") await compareMessages(target, users, rounds, seconds);
+      else await compareCpu(target, name, rounds, seconds);
     }
   } finally {
     await target.stop();

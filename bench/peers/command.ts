@@ -3,8 +3,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { among, anyText, count, readOptions, someOf } from "../options.ts";
 import { chart } from "./chart.ts";
-import { type Choice, compare } from "./compare.ts";
+import { compare } from "./compare.ts";
 import { inTurns } from "./in-turns.ts";
 import { enterLoopbackOnly } from "./loopback-only.ts";
 import { measure } from "./measure.ts";
@@ -16,45 +17,52 @@ import { Target } from "./target.ts";
 import { commandOf, k6Path, TOOLS } from "./tools.ts";
 import { DESCRIPTIONS, RECORDED, WORKLOADS } from "./workloads.ts";
 
-export interface PeersFlags {
-  readonly only?: string;
-  readonly tools?: string;
-  readonly rounds?: string;
-  readonly seconds?: string;
-  readonly json?: string;
-  readonly script?: string;
-}
-
 const DOCUMENT = fileURLToPath(new URL("../../docs/benchmarks.md", import.meta.url));
 const CHART = fileURLToPath(new URL("../../docs/benchmarks.svg", import.meta.url));
 const GENERATED = /(?<=<!-- generated: results -->).*(?=<!-- end: results -->)/s;
-const SECONDS = 10;
-const ROUNDS = 3;
+const ROUNDS = count(3);
 
-export async function runPeers(flags: PeersFlags): Promise<void> {
-  if (flags.script !== undefined) enterLoopbackOnly();
-  const note = (line: string) => console.error(line);
-  const comparison = await compare(choiceOf(flags), note);
+export async function runPeers(args: string[]): Promise<void> {
+  const { only, tools, rounds, seconds, json, script } = readOptions(args, {
+    only: anyText,
+    tools: someOf(TOOLS.map(({ name }) => name)),
+    rounds: ROUNDS,
+    seconds: count(10),
+    json: anyText,
+    script: anyText,
+  });
+  const possible = WORKLOADS.filter((workload) => workload !== "script-given" || script !== undefined);
+  const workloads = someOf(
+    possible,
+    possible.filter((workload) => siteRowOf(workload) === undefined),
+  )(only, "--only");
+  if (script !== undefined) enterLoopbackOnly();
+  const givenScript = script === undefined ? undefined : resolve(script);
+  const comparison = await compare({ workloads, tools, givenScript, rounds, seconds }, (line) => console.error(line));
   for (const workload of WORKLOADS) {
     const figures = figuresOf(comparison, workload);
     if (figures.length > 0) console.log(textTable(workload, figures));
   }
-  if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(comparison, null, 1)}\n`);
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify(comparison, null, 1)}\n`);
+  const failed = workloads.filter((workload) => !figuresOf(comparison, workload).some(({ tool }) => tool === OURS));
+  if (tools.includes(OURS) && failed.length > 0) throw new Error(`loadswarm has no figure for ${failed.join(", ")}.`);
 }
 
 /** Compares one workload with one tool, which takes a little over a minute. */
-export async function runRow(name: string, tool: string | undefined, flags: PeersFlags): Promise<void> {
+export async function runRow([name = "", ...rest]: string[]): Promise<void> {
+  const tool = rest[0]?.startsWith("-") ? undefined : rest.shift();
   const [workload] = among(name, WORKLOADS, "row");
   const peers = TOOLS.filter((each) => each.name !== OURS && each.workloads.includes(workload!)).map(
     (each) => each.name,
   );
   const [peer] = among(tool ?? Object.keys(DESCRIPTIONS[workload!].goals)[0]!, peers, `row ${name}`);
-  await runPeers({ ...flags, only: workload!, tools: `${OURS},${peer!}` });
+  await runPeers([...rest, "--only", workload!, "--tools", `${OURS},${peer!}`]);
 }
 
 /** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
-export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: PeersFlags): Promise<void> {
-  const workloads = only === undefined ? SITE_WORKLOADS : among(only, [...SITE_WORKLOADS, ...RECORDED], "--only");
+export async function runSite(args: string[]): Promise<void> {
+  const only = someOf([...SITE_WORKLOADS, ...RECORDED], SITE_WORKLOADS);
+  const { only: workloads, rounds, seconds } = readOptions(args, { only, rounds: ROUNDS, seconds: count(5) });
   const tools = [OURS, "k6"].map((name) => TOOLS.find((tool) => tool.name === name)!);
   const pins = cores();
   pinSelfToTargetCore(pins);
@@ -72,9 +80,7 @@ export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: 
       });
       // The first start fills the compile cache.
       if (workload === workloads[0]) await measure(commands[0]!(1), 60_000);
-      const speeds = await Array.fromAsync({ length: positive(rounds, "--rounds") }, () =>
-        inTurns(commands, positive(seconds, "--seconds"), target),
-      );
+      const speeds = await Array.fromAsync({ length: rounds }, () => inTurns(commands, seconds, target));
       // nginx counts each of these uploads twice (see `writeSite`).
       const counted = workload === "site-upload" ? 2 : 1;
       const cells = [
@@ -95,7 +101,9 @@ export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: 
 }
 
 /** Writes the results that `runPeers` saved as JSON into docs/benchmarks.md and its chart. */
-export function writeDocs(file: string): void {
+export function writeDocs(args: string[]): void {
+  const [file] = readOptions(args, {}, 1).positionals;
+  if (file === undefined) throw new Error("docs needs the file that peers --json has saved.");
   const comparison = JSON.parse(readFileSync(file, "utf8")) as Comparison;
   const page = readFileSync(DOCUMENT, "utf8");
   if (!GENERATED.test(page)) throw new Error(`${DOCUMENT} has no generated section for the results.`);
@@ -104,34 +112,4 @@ export function writeDocs(file: string): void {
     page.replace(GENERATED, () => `\n\n${documentOf(comparison)}\n`),
   );
   writeFileSync(CHART, chart(comparison));
-}
-
-function choiceOf({ only, tools, rounds, seconds, script }: PeersFlags): Choice {
-  const names = TOOLS.map(({ name }) => name);
-  const possible = WORKLOADS.filter((workload) => workload !== "script-given" || script !== undefined);
-  return {
-    workloads:
-      only === undefined
-        ? possible.filter((workload) => siteRowOf(workload) === undefined)
-        : among(only, possible, "--only"),
-    givenScript: script === undefined ? undefined : resolve(script),
-    tools: tools === undefined ? null : among(tools, names, "--tools"),
-    rounds: positive(rounds ?? String(ROUNDS), "--rounds"),
-    seconds: positive(seconds ?? String(SECONDS), "--seconds"),
-  };
-}
-
-export function among<T extends string>(list: string, known: readonly T[], flag: string): T[] {
-  return list.split(",").map((word) => {
-    const found = known.find((each) => each === word);
-    if (found === undefined) throw new Error(`${flag}: ${word} is not one of ${known.join(", ")}`);
-    return found;
-  });
-}
-
-export function positive(text: string, flag: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 1)
-    throw new Error(`${flag} must be a whole number of at least 1, but is ${text}`);
-  return value;
 }

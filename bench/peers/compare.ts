@@ -2,8 +2,7 @@
 
 import { cpus, loadavg, release } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { EXIT } from "../../node/common/errors.ts";
-import { measure } from "./measure.ts";
+import { hasFinished, measure } from "./measure.ts";
 import { pacingOf } from "./pacing.ts";
 import { cores, pinSelfToTargetCore, type Pin, pinned } from "./pin.ts";
 import { type Comparison, perCpuSecond, type Sample } from "./results.ts";
@@ -13,8 +12,8 @@ import { DESCRIPTIONS, type Workload, WORKLOADS, type Task } from "./workloads.t
 
 export interface Choice {
   readonly workloads: readonly Workload[];
-  /** These are the names of the tools to run. Null selects all of them. */
-  readonly tools: readonly string[] | null;
+  /** These are the names of the tools to run. */
+  readonly tools: readonly string[];
   readonly givenScript: string | undefined;
   readonly rounds: number;
   readonly seconds: number;
@@ -34,7 +33,7 @@ interface Candidate {
 }
 
 export async function compare(choice: Choice, note: (line: string) => void): Promise<Comparison> {
-  const wanted = TOOLS.filter(({ name }) => choice.tools === null || choice.tools.includes(name));
+  const wanted = TOOLS.filter(({ name }) => choice.tools.includes(name));
   const candidates = wanted.flatMap((tool) => {
     const path = findTool(tool);
     return path === null ? [] : [{ tool, path }];
@@ -151,7 +150,7 @@ async function once(
   const steadyPerCpuSecond = await steady;
   const requests = (await target.counted()) - before - 1;
   const times = target.takeLog();
-  if (!isDone(cost.exitCode) || requests < seconds || Number.isNaN(cost.userSeconds)) {
+  if (!hasFinished(cost) || requests < seconds || Number.isNaN(cost.userSeconds)) {
     note(
       `${tool.name}, ${workload}: discarded (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.output, 3)}`,
     );
@@ -185,11 +184,6 @@ async function afterStartUp(cpuSeconds: () => number, target: Target, seconds: n
   const first = await readAfter(START_UP_SECONDS);
   const last = await readAfter(seconds - START_UP_SECONDS - 0.25);
   return (last.requests - first.requests) / (last.cpuSeconds - first.cpuSeconds);
-}
-
-/** A failed check fails a threshold. A run that only dropped some arrivals still has a true cost per request. */
-function isDone(exitCode: number | null): boolean {
-  return exitCode === EXIT.pass || exitCode === EXIT.rateNotMet;
 }
 
 function lastOf(output: string, lines: number): string {

@@ -2,13 +2,13 @@
 // within seconds, so the commands run together, and all but one are stopped at any moment.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { EXIT } from "../../node/common/errors.ts";
-import { type Command, measure } from "./measure.ts";
+import { sized } from "../options.ts";
+import { type Command, hasFinished, measure } from "./measure.ts";
 import type { Target } from "./target.ts";
 
 const TURN_MS = 250;
 /** The first seconds of each command are not measured, because V8 is still compiling. */
-const WARM_UP_SECONDS = 8;
+const WARM_UP_SECONDS = sized(8, 0);
 const GRACE_MS = 60_000;
 
 export interface Speed {
@@ -26,7 +26,8 @@ export async function inTurns(commands: readonly TimedCommand[], seconds: number
   const endMs = performance.now() + 1000 * (testSeconds - 1);
   try {
     for (const run of runs) run.signal("SIGSTOP");
-    while (performance.now() < endMs)
+    // A command that starts slowly still gets its turns.
+    while (performance.now() < endMs || runs.some((run) => run.requests === 0 && !run.hasEnded))
       for (const run of runs) {
         const before = { requests: await target.counted(), cpuSeconds: run.cpuSecondsNow() };
         run.signal("SIGCONT");
@@ -35,16 +36,17 @@ export async function inTurns(commands: readonly TimedCommand[], seconds: number
         const requests = await settledCount(target);
         if (performance.now() < endMs - 1000 * runs.length * seconds) continue;
         run.requests += requests - before.requests;
-        run.cpuSeconds += run.cpuSecondsNow() - before.cpuSeconds;
+        // The CPU time of a process that has exited is no longer counted.
+        run.cpuSeconds += Math.max(0, run.cpuSecondsNow() - before.cpuSeconds);
       }
   } finally {
     for (const run of runs) run.signal("SIGCONT");
   }
   return Array.fromAsync(runs, async ({ cost, requests, cpuSeconds }) => {
-    const { exitCode, output, peakMB } = await cost;
-    // loadswarm reports that it was kept from running.
-    const hasPassed = exitCode === EXIT.pass || exitCode === EXIT.rateNotMet;
-    if (!hasPassed || requests === 0) throw new Error(`${requests} requests, exit code ${exitCode}: ${output}`);
+    const ended = await cost;
+    const { exitCode, output, peakMB } = ended;
+    if (!hasFinished(ended) || requests === 0)
+      throw new Error(`${requests} requests, exit code ${exitCode}: ${output}`);
     return { perCpuSecond: requests / cpuSeconds, peakMB };
   });
 }
@@ -73,5 +75,8 @@ function start(command: Command, timeoutMs: number) {
       // The command has ended, and its exit code says why.
     }
   };
-  return { cost, signal, cpuSecondsNow, requests: 0, cpuSeconds: 0 };
+  const run = { cost, signal, cpuSecondsNow, requests: 0, cpuSeconds: 0, hasEnded: false };
+  const end = (): void => void (run.hasEnded = true);
+  cost.then(end, end);
+  return run;
 }

@@ -2,6 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { EXIT } from "../../node/common/errors.ts";
 
 export interface Cost {
   /** The CPU times include the child processes that the command waited for. */
@@ -78,6 +79,11 @@ export async function measure(
     exitCode,
     output,
   };
+}
+
+/** A run that was kept from some of its load, as on a busy machine, still has a true cost for each request. */
+export function hasFinished({ exitCode }: Cost): boolean {
+  return exitCode === EXIT.pass || exitCode === EXIT.rateNotMet;
 }
 
 /**

@@ -5,6 +5,7 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { LOCUST_2 } from "../../test/support/python.ts";
 import { installedCommand } from "../installed.ts";
 import { writeArtilleryFile } from "./artillery-file.ts";
 import { CATALOG_PATH } from "./bodies.ts";
@@ -74,7 +75,8 @@ function wrkArguments({ workload, url, seconds, target }: Task): string[] {
 /** Both tools must run in the same Python. */
 function pythonOfLocust(): string {
   const locust = findTool({ binary: "locust" });
-  return locust === null ? "python3" : join(realpathSync(locust), "..", "python");
+  if (locust !== null) return join(realpathSync(locust), "..", "python");
+  return existsSync(LOCUST_2.python) ? LOCUST_2.python : "python3";
 }
 
 const OURS: Tool = {

@@ -1,29 +1,28 @@
 // Compares the acknowledged messages per CPU-second of NATS, AMQP, Kafka and Redis steps with those of a bare loop over
-// the same library. It runs by itself, and takes `--only nats,amqp,kafka,redis` and `--rounds N`.
+// the same library.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { type BrokerProcess, LOGIN } from "../../test/support/servers/broker-process.ts";
 import { Kafka } from "../../test/support/servers/kafka.ts";
 import { Nats } from "../../test/support/servers/nats.ts";
 import { RabbitMq } from "../../test/support/servers/rabbitmq.ts";
 import { Redis } from "../../test/support/servers/redis.ts";
-import { positive } from "../peers/command.ts";
-import { measure } from "../peers/measure.ts";
+import { count, readOptions, sized, someOf } from "../options.ts";
+import { hasFinished, measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 
 export const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
 export const BARE = fileURLToPath(new URL("brokers-bare.ts", import.meta.url));
-export const CONNECTIONS = 50;
+export const CONNECTIONS = sized(50, 2);
 const SIZE_BYTES = 256;
 export const GOAL = 0.7;
 const PINS = cores();
 /** The cost of a short run is subtracted from that of a long one, which leaves out starting and warming up. */
-const SHORT_SECONDS = 3;
-const LONG_SECONDS = 13;
+const SHORT_SECONDS = sized(3, 0);
+const LONG_SECONDS = sized(13, 2);
 const TIMEOUT_MS = 120_000;
 
 type Broker = BrokerProcess & { readonly url: string };
@@ -61,7 +60,7 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
 
 export async function cpuOf(broker: Broker, argv: readonly string[]): Promise<{ cpuSeconds: number; output: string }> {
   const cost = await measure({ argv: pinned(PINS.generator, [...argv]), cwd: broker.folder }, TIMEOUT_MS);
-  if (cost.exitCode !== 0) throw new Error(`${argv.slice(0, 2).join(" ")} failed: ${cost.output}`);
+  if (!hasFinished(cost)) throw new Error(`${argv.slice(0, 2).join(" ")} failed: ${cost.output}`);
   return { cpuSeconds: cost.userSeconds + cost.systemSeconds, output: cost.output };
 }
 
@@ -92,21 +91,20 @@ async function runBare(broker: Broker, seconds: number): Promise<Sample> {
 }
 
 export async function perCpuSecond(runFor: (seconds: number) => Promise<Sample>): Promise<number> {
-  const [short, long] = [await runFor(SHORT_SECONDS), await runFor(LONG_SECONDS)];
+  const short = SHORT_SECONDS > 0 ? await runFor(SHORT_SECONDS) : { messages: 0, cpuSeconds: 0 };
+  const long = await runFor(LONG_SECONDS);
+  if (!(long.messages > 0)) throw new Error(`No message was sent in ${LONG_SECONDS} s.`);
   return (long.messages - short.messages) / (long.cpuSeconds - short.cpuSeconds);
 }
 
 /** Returns true if every protocol meets the goal. */
-export async function run(args: string[] = []): Promise<boolean> {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text } });
-  const rounds = positive(values.rounds ?? "3", "--rounds");
+export async function run(args: string[]): Promise<boolean> {
+  const { only, rounds } = readOptions(args, { only: someOf(Object.keys(SUBJECTS)), rounds: count(3) });
   // The brokers inherit this core.
   pinSelfToTargetCore(PINS);
   let isMet = true;
-  for (const name of values.only?.split(",") ?? Object.keys(SUBJECTS)) {
-    const subject = SUBJECTS[name];
-    if (subject === undefined) throw new Error(`${name} is not one of ${Object.keys(SUBJECTS).join(", ")}`);
+  for (const name of only) {
+    const subject = SUBJECTS[name]!;
     const broker = await subject.start();
     try {
       const [ours, bare]: [number[], number[]] = [[], []];
@@ -126,5 +124,3 @@ export async function run(args: string[] = []): Promise<boolean> {
   }
   return isMet;
 }
-
-if (import.meta.main) process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

@@ -1,21 +1,17 @@
 // Measures unary gRPC calls per CPU-second beside real k6, as a plan and as the same script. The tools take turns against
 // one server, and each figure covers the whole command.
-//
-//   node bench/protocols/grpc.ts [--rounds 3] [--seconds 20]
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
-import { EXIT } from "../../node/common/errors.ts";
 import { framed } from "../../node/protocols/grpc/framing.ts";
 import * as h2 from "../../node/protocols/http/h2/frames.ts";
 import { blockOf } from "../../node/protocols/http/h2/request.ts";
 import { installedCommand } from "../installed.ts";
-import { positive } from "../peers/command.ts";
-import { measure } from "../peers/measure.ts";
+import { count, readOptions } from "../options.ts";
+import { hasFinished, measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 import { k6Path } from "../peers/tools.ts";
@@ -112,10 +108,8 @@ function filesFor(address: string, seconds: number): Record<string, string> {
 }
 
 /** Returns true if the goal is met. */
-export async function run(args: string[] = []): Promise<boolean> {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({ args, allowPositionals: true, options: { rounds: text, seconds: text } });
-  const [rounds, seconds] = [positive(values.rounds ?? "3", "--rounds"), positive(values.seconds ?? "20", "--seconds")];
+export async function run(args: string[]): Promise<boolean> {
+  const { rounds, seconds } = readOptions(args, { rounds: count(3), seconds: count(20) });
   const pins = cores();
   pinSelfToTargetCore(pins);
   let calls = 0;
@@ -135,8 +129,8 @@ export async function run(args: string[] = []): Promise<boolean> {
         calls = 0;
         const cost = await measure({ argv: pinned(pins.generator, argv), cwd }, TIMEOUT_MS);
         // The server counts the calls, so a run that lost some of its VU time still gives a figure.
-        if (cost.exitCode !== 0 && cost.exitCode !== EXIT.rateNotMet)
-          throw new Error(`${name} exited with ${cost.exitCode}: ${cost.output}`);
+        if (!hasFinished(cost) || calls === 0)
+          throw new Error(`${name} exited with ${cost.exitCode} after ${calls} calls: ${cost.output}`);
         figures.push(calls / (cost.userSeconds + cost.systemSeconds));
       }
     }
@@ -158,5 +152,3 @@ export async function run(args: string[] = []): Promise<boolean> {
   });
   return results.every(Boolean);
 }
-
-if (import.meta.main) process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

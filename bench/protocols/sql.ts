@@ -1,12 +1,11 @@
 // Compares `SELECT 1` through k6/x/sql with a bare Node loop over the same client, and with pgbench, in statements per
-// CPU-second of the generator. It takes `--rounds N`.
+// CPU-second of the generator.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { Postgres, POSTGRES_PROGRAMS } from "../../test/support/servers/databases.ts";
-import { positive } from "../peers/command.ts";
+import { count, readOptions } from "../options.ts";
 import { cores, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 import { BARE, CONNECTIONS, cpuOf, GOAL, MAIN, perCpuSecond, type Sample } from "./brokers.ts";
@@ -58,9 +57,8 @@ const GENERATORS: Readonly<Record<string, Generator>> = {
 };
 
 /** Returns true if loadswarm meets the goal. */
-export async function run(args: string[] = []): Promise<boolean> {
-  const { values } = parseArgs({ args, allowPositionals: true, options: { rounds: { type: "string" } } });
-  const rounds = positive(values.rounds ?? "3", "--rounds");
+export async function run(args: string[]): Promise<boolean> {
+  const { rounds } = readOptions(args, { rounds: count(3) });
   // The server inherits this core.
   pinSelfToTargetCore(cores());
   const server = await Postgres.start();

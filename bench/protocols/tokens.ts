@@ -1,7 +1,5 @@
 // Compares the reported time to the first token with a mock's own, while the mock holds 1,000 streams of 20 tokens a
 // second. The generator has one core and the mock another. AIPerf is measured too if `aiperf` is on the PATH.
-//
-//   npm run bench -- tokens [--streams 1000] [--seconds 15] [--tools loadswarm,aiperf]
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -9,9 +7,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import type { Summary, Trend } from "../../node/core/summary-type.ts";
 import { installedCommand } from "../installed.ts";
+import { count, readOptions, someOf } from "../options.ts";
 import { measure, readIf } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 
@@ -89,26 +87,27 @@ async function startMock() {
 
 /** Returns true if loadswarm is within the goal, or has warned that it is not. */
 export async function run(args: string[]): Promise<boolean> {
-  const option = (usual: string) => ({ type: "string", default: usual }) as const;
-  const { values } = parseArgs({
-    args,
-    options: { streams: option("1000"), seconds: option("15"), tools: option("loadswarm,aiperf") },
+  const { streams, seconds, tools } = readOptions(args, {
+    streams: count(1000, 20),
+    seconds: count(15, 2),
+    tools: someOf(Object.keys(TOOLS)),
   });
-  const rate = Math.ceil((1000 * Number(values.streams)) / (TOKENS * GAP_MS));
+  const rate = Math.ceil((1000 * streams) / (TOKENS * GAP_MS));
   const pins = cores();
   pinSelfToTargetCore(pins);
-  let isMet = !values.tools.includes("loadswarm");
-  for (const name of values.tools.split(",")) {
-    const tool = TOOLS[name];
-    if (tool === undefined) throw new Error(`--tools takes ${Object.keys(TOOLS).join(" and ")}`);
+  let isMet = !tools.includes("loadswarm");
+  for (const name of tools) {
+    const tool = TOOLS[name]!;
     using mock = await startMock();
     const cwd = mkdtempSync(join(tmpdir(), "loadswarm-bench-tokens-"));
-    const argv = pinned(pins.generator, tool.argvOf(mock.url, rate, Number(values.seconds), cwd));
+    const argv = pinned(pins.generator, tool.argvOf(mock.url, rate, seconds, cwd));
     const cost = await measure({ argv, cwd }, TIMEOUT_MS);
     const text = readIf(join(cwd, tool.resultFile));
     rmSync(cwd, { recursive: true });
-    if (text === "") {
-      console.log(`${name}: no result, exit code ${cost.exitCode}: ${cost.output}`);
+    if (text === "" || mock.seen.mostOpen === 0) {
+      const message = `${name}: no result, exit code ${cost.exitCode}: ${cost.output}`;
+      if (name === "loadswarm") throw new Error(message);
+      console.log(message);
       continue;
     }
     const { median, p99, warns } = tool.read(text);

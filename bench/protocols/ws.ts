@@ -1,7 +1,5 @@
 // Measures WebSocket echoes per CPU-second beside real k6 and a bare loop over the `ws` library, and the memory of idle
 // connections. The tools take turns against one server, and each figure covers the whole command.
-//
-//   node bench/protocols/ws.ts [--only echo,memory] [--rounds 3] [--seconds 15]
 
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -9,10 +7,9 @@ import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { installedCommand } from "../installed.ts";
-import { among, positive } from "../peers/command.ts";
-import { measure } from "../peers/measure.ts";
+import { count, readOptions, sized, someOf } from "../options.ts";
+import { hasFinished, measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 import { k6Path } from "../peers/tools.ts";
@@ -21,9 +18,9 @@ const require = createRequire(import.meta.url);
 const LOADSWARM = [...installedCommand(), "run", "--workers", "1"];
 const K6 = [k6Path(), "run", "--quiet", "--no-usage-report"];
 const TIMEOUT_MS = 180_000;
-const CONNECTIONS = 50;
+const CONNECTIONS = sized(50, 2);
 const MESSAGE = "m".repeat(100);
-const IDLE_CONNECTIONS = 10_000;
+const IDLE_CONNECTIONS = sized(10_000, 10);
 const GOALS = { timesK6: 4, shareOfBareLoop: 0.7, idleMB: 250 };
 
 interface Bench {
@@ -35,11 +32,12 @@ interface Bench {
 }
 
 /** Returns true if every goal is met. */
-export async function run(args: string[] = []): Promise<boolean> {
-  const text = { type: "string" } as const;
-  const { values } = parseArgs({ args, allowPositionals: true, options: { only: text, rounds: text, seconds: text } });
-  const [rounds, seconds] = [positive(values.rounds ?? "3", "--rounds"), positive(values.seconds ?? "15", "--seconds")];
-  const only = among(values.only ?? "echo,memory", ["echo", "memory"], "--only");
+export async function run(args: string[]): Promise<boolean> {
+  const { only, rounds, seconds } = readOptions(args, {
+    only: someOf(["echo", "memory"]),
+    rounds: count(3),
+    seconds: count(15, 2),
+  });
   const pins = cores();
   pinSelfToTargetCore(pins);
   const counts = { messages: 0, open: 0, mostOpen: 0 };
@@ -63,7 +61,8 @@ export async function run(args: string[] = []): Promise<boolean> {
       let residentMB = 0;
       const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
       const cost = await measure({ argv: pinned(pins.generator, [...argv, name]), cwd }, TIMEOUT_MS, { onMemory });
-      if (cost.exitCode !== 0) throw new Error(`${name} exited with ${cost.exitCode}: ${cost.output}`);
+      if (!hasFinished(cost) || counts.mostOpen === 0)
+        throw new Error(`${name} exited with ${cost.exitCode} after ${counts.mostOpen} connections: ${cost.output}`);
       return { cpuSeconds: cost.userSeconds + cost.systemSeconds, residentMB };
     },
   };
@@ -118,6 +117,7 @@ async function compareEchoes(bench: Bench, rounds: number, seconds: number): Pro
   for (let round = 0; round < rounds; round++) {
     for (const [name, command] of round % 2 === 0 ? tools : tools.toReversed()) {
       const { cpuSeconds } = await bench.run(...command);
+      if (bench.counts.messages === 0) throw new Error(`${name} sent no message.`);
       figures.get(name)!.push(bench.counts.messages / cpuSeconds);
     }
   }
@@ -136,10 +136,7 @@ async function compareEchoes(bench: Bench, rounds: number, seconds: number): Pro
 }
 
 async function measureIdle(bench: Bench): Promise<boolean> {
-  const stages = [
-    { duration: "10s", target: IDLE_CONNECTIONS },
-    { duration: "10s", target: IDLE_CONNECTIONS },
-  ];
+  const stages = sized(["10s", "10s"], ["1s", "1s"]).map((duration) => ({ duration, target: IDLE_CONNECTIONS }));
   const idle = { executor: "ramping-vus", stages, gracefulStop: "0s", flow: [{ ws: "/" }, { think: "1m" }] };
   const plan = JSON.stringify({ name: "idle", target: bench.url, scenarios: { idle } });
   const { residentMB } = await bench.run(LOADSWARM, "idle.json", plan);
@@ -149,5 +146,3 @@ async function measureIdle(bench: Bench): Promise<boolean> {
   console.log(`${mostOpen} idle WebSocket connections: ${Math.round(residentMB)} MB at the peak, ${verdict}`);
   return isMet;
 }
-
-if (import.meta.main) process.exitCode = (await run(process.argv.slice(2))) ? 0 : 1;

@@ -12,7 +12,7 @@ import { AgentProcess, API_PORT } from "../../test/chaos/agent-process.ts";
 import { sameTime } from "../../test/support/dilation.ts";
 import type { Host, Netns } from "../../test/support/netns.ts";
 import { forwardPort } from "../../test/support/nftables.ts";
-import { install, installedCommand, PASS_VARIABLES } from "../installed.ts";
+import { install, installedCommand, PASS_VARIABLES, ROOT } from "../installed.ts";
 
 const POLL_MS = 500;
 const FORMING_MS = 180_000;
@@ -29,7 +29,7 @@ export class Fleet {
 
   /** The key and the agents' logs are written to `folder`. */
   constructor(net: Netns, folder: string, perProcess: number, runsScripts: boolean) {
-    install(perProcess > 1 ? allowSeveralAgents : undefined);
+    if (perProcess > 1) install(ROOT, allowSeveralAgents);
     if (runsScripts) {
       const { pem, operator } = newOperator();
       const keyFile = join(folder, "operator.key");

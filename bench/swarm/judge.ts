@@ -31,7 +31,7 @@ export interface Judgement {
 /** `hits` must be sorted by time. */
 export function judge(hits: readonly Hit[], summary: Summary, planned: Planned): Judgement {
   const { rate, seconds, publishedAtMs, killedAtMs } = planned;
-  if (hits.length === 0) return { lines: [], faults: ["nginx received nothing"] };
+  if (hits.length === 0) throw new Error("nginx received nothing");
   const startMs = Date.parse(summary.startedAt!);
   const bySecond = Map.groupBy(hits, ({ atMs }) => Math.max(0, Math.floor((atMs - startMs) / 1000)));
   const ratios = Array.from({ length: seconds }, (_, second) => (bySecond.get(second)?.length ?? 0) / rate);

@@ -1,6 +1,7 @@
 // Reads the options of `npm run bench -- swarm`, which the usage in bench/main.ts describes.
 
 import { parseArgs } from "node:util";
+import { sized } from "../options.ts";
 
 /** The target for an agent's overhead is stated at this rate. */
 const RATE_PER_AGENT = 60;
@@ -49,9 +50,9 @@ export function optionsOf(args: string[]): Options {
     if (Number.isInteger(value) && value >= min) return value;
     throw new Error(`--${name} must be a whole number of at least ${min}`);
   };
-  const [agents, kill, join] = [whole("agents", 6, 2), whole("kill", 0, 0), whole("join", 0, 0)];
-  const first = Math.min(agents, whole("first", agents, 1));
   const perProcess = whole("per-process", 1, 1);
+  const [agents, kill, join] = [whole("agents", sized(6, 2 * perProcess), 2), whole("kill", 0, 0), whole("join", 0, 0)];
+  const first = Math.min(agents, whole("first", agents, 1));
   if (agents === perProcess || [agents, first, kill, join].some((count) => count % perProcess !== 0))
     throw new Error(
       "--agents, --first, --kill and --join must be multiples of --per-process, with at least two processes",
@@ -63,8 +64,8 @@ export function optionsOf(args: string[]): Options {
     agents,
     first,
     rate: whole("rate", RATE_PER_AGENT * agents, 1),
-    seconds: whole("seconds", 45, 5),
-    idle: whole("idle", 20, 0),
+    seconds: whole("seconds", sized(45, 5), 5),
+    idle: whole("idle", sized(20, 1), 0),
     kill,
     join,
     perProcess,

@@ -11,6 +11,7 @@ import { NginxTarget } from "../../test/chaos/nginx-log.ts";
 import { chaosMissing } from "../../test/chaos/testbed.ts";
 import { again, faketimeMissing, mustSlowDown, slower } from "../../test/support/dilation.ts";
 import { Netns } from "../../test/support/netns.ts";
+import { sized } from "../options.ts";
 import { mean, measureCost } from "./cost.ts";
 import { Fleet } from "./fleet.ts";
 import { judge } from "./judge.ts";
@@ -18,7 +19,7 @@ import { type Options, optionsOf } from "./options.ts";
 import { usageOf } from "./usage.ts";
 
 /** A swarm enters idle mode 10 s after its last change. */
-const UNTIL_IDLE_MS = 15_000;
+const UNTIL_IDLE_MS = sized(15_000, 0);
 /** A table with this many rows is too large to be inlined, so it travels as a file, of about 1 MB. */
 const TABLE_ROWS = 40_000;
 /** The command that follows the run is killed if it has not ended this long after the run should have. */
@@ -32,7 +33,7 @@ export async function run(args: string[]): Promise<boolean> {
   process.env["CHAOS_SLOWER"] = String(options.slower);
   const missing = chaosMissing() ?? (mustSlowDown() ? faketimeMissing() : null);
   if (missing !== null) throw new Error(missing);
-  if (mustSlowDown()) return (await again()) === 0;
+  if (mustSlowDown()) process.exit(await again());
   const folder = options.logs ?? mkdtempSync(join(tmpdir(), "loadswarm-swarm-"));
   mkdirSync(folder, { recursive: true });
   const net = new Netns((options.agents + options.join) / options.perProcess, slower());
