@@ -46,6 +46,7 @@ const NIGHTLY_GROUPS = {
   "failing-target-descriptors-scripts": /^test\/integration\/failing-target\/descriptors-scripts/,
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,
+  bench: /^test\/bench\//,
   others: /^/,
 };
 
