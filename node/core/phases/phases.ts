@@ -249,7 +249,7 @@ export class Phases {
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
       // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
-      leadMs: leadAfter(gather, membership.agreement),
+      leadMs: leadAfter(gather, membership, nowMs),
       zoneOf: (id) => membership.members.get(id)?.zone,
       isLeaving: (id) => membership.members.get(id)?.state === "left",
     };

@@ -24,7 +24,7 @@ const NETWORKS = {
 };
 
 /** Publishes to a swarm that is active or idle, and returns the lead and what the target has received. */
-function start(seed, conditions, delayMs) {
+function start(seed, conditions, delayMs, joinedMs = null) {
   const random = new Random(seed);
   const answer = (id, input) => world.at(world.elapsedMs + 30, () => world.input(id, input));
   let leadMs;
@@ -47,6 +47,10 @@ function start(seed, conditions, delayMs) {
   world.runFor(5000);
   world.network.change(conditions);
   world.runFor(random.pick([2000, 20_000]) + random.below(2000));
+  if (joinedMs !== null) {
+    world.join();
+    world.runFor(joinedMs);
+  }
   const plan = { ...constantRate("load", RATE, SECONDS), start: { minAgents: 1, delayMs } };
   let run;
   const replied = (reply) => (run = reply.run.spec.id);
@@ -76,5 +80,12 @@ it("a script starts within half of the full lead in a data centre", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { leadMs } = start(seed, {}, 0);
     assert.ok(leadMs < FULL_LEAD_MS / 2, `seed ${seed}: ${leadMs} ms`);
+  }
+});
+
+it("a script waits for the share of an agent that has just joined", () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { leadMs } = start(seed, {}, 0, 300);
+    assert.ok(leadMs > FULL_LEAD_MS / 2, `seed ${seed}: ${leadMs} ms`);
   }
 });
