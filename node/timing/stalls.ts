@@ -119,9 +119,13 @@ export function stalledBetween(fromMs: number, toMs: number): number {
 
 /** Returns how long something may have waited for the thread if it is seen at `atMs`, and cannot precede `sinceMs`. */
 export function mayHaveWaitedMs(sinceMs: number, atMs: number): number {
-  const stall = stalls.at(-1);
-  if (stall === undefined || atMs - stall.toMs > MIN_STALL_MS) return 0;
-  return Math.max(0, atMs - Math.max(sinceMs, stall.fromMs));
+  let fromMs = atMs;
+  // The responses that have waited for one stall are read one by one, and a short stall may come between two of them.
+  for (let i = stalls.length - 1; i >= 0 && fromMs > sinceMs && fromMs - stalls[i]!.toMs <= MIN_STALL_MS; i--) {
+    fromMs = stalls[i]!.fromMs;
+    if (fromMs <= asleepUntilMs) break;
+  }
+  return Math.max(0, atMs - Math.max(sinceMs, fromMs));
 }
 
 type OnSample = (elapsedMs: number, pausedMs: number) => void;

@@ -45,6 +45,17 @@ it("a response may have waited for the work just before its read, in one piece o
   }
 });
 
+it("a response has waited for a long stall although a short one has followed it", async () => {
+  await sleepInKernel();
+  const sentMs = notedNowMs();
+  compute(30);
+  notedNowMs();
+  notedNowMs();
+  compute(4);
+  const readMs = notedNowMs();
+  assert.equal(mayHaveWaitedMs(sentMs, readMs), readMs - sentMs);
+});
+
 it("a response has not waited for work after which the thread has slept", async () => {
   const sentMs = monotonicMs();
   noteWork(sentMs);
