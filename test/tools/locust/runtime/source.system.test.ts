@@ -57,6 +57,6 @@ def of(file):
     type(os.environ).__getitem__ = plain
     reads = Reads()
     exec(compile(open(file).read(), file, "exec"), {})
-    return " ".join(sum(reads.collect(trees_of([file])).values(), []))`;
+    return " ".join(sum(reads.collect(trees_of([file]), [file]).values(), []))`;
   assert.deepEqual(evaluate(Object.keys(names), code, { SECRET: "s", HOME: "/" }), names);
 });
