@@ -157,8 +157,8 @@ export class Commands {
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
-    const isPrepared = needsPreparation({ ...parsed, level });
-    const unready = await this.#unreadyFor(request, isPrepared);
+    const mustBePrepared = needsPreparation({ ...parsed, level });
+    const unready = await this.#unreadyFor(request, mustBePrepared);
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
@@ -178,7 +178,7 @@ export class Commands {
       leadMs: Math.max(
         threadsLeadMs,
         this.#options.engine.leadMs(parsed.plan),
-        isPrepared ? preparedLeadMs(parsed.plan) : 0,
+        mustBePrepared ? preparedLeadMs(parsed.plan) : 0,
       ),
       needsQuorum: true,
       level,

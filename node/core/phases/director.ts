@@ -191,9 +191,10 @@ export class Director {
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
     if (awaitsFirstRenewal(run, nowMs)) return null;
-    // Code is loaded once a member is ready, but a plan's steps may need precompiling, and a long result of setup fetching.
-    const needsOnlyTime = plan.hasCode && setupFileOf(control.setup?.result?.data) === null;
-    const leadMs = needsOnlyTime ? Math.min(this.leadMs, poll.leadMs) : this.leadMs;
+    // A ready member has loaded a script's code. But it may still have to precompile a plan's steps, or to fetch a setup's
+    // result that travels as a file, and the poll does not show how long that takes.
+    const mayStartSoon = plan.hasCode && setupFileOf(control.setup?.result?.data) === null;
+    const leadMs = mayStartSoon ? Math.min(this.leadMs, poll.leadMs) : this.leadMs;
     const startAtMs = nowMs + Math.max(leadMs, plan.start.delayMs);
     if (startAtMs + maxDurationMs(plan) > spec.notAfterMs) return null;
     // Include members that were just removed, because they keep their part of the load while their lease may last.
