@@ -11,7 +11,7 @@ import { canRun, levelOf } from "../view/levels.ts";
 import type { AgreedView } from "../view/view.ts";
 import type { Members } from "./members.ts";
 
-/** The zones of a run and of its agents. A run without zones may have a single one, which leaves out older agents. */
+/** The zones of a run and of its agents. A run without zones has a single one, which leaves out older agents. */
 export interface Zoning {
   readonly stripes: ReadonlyMap<string, Stripe>;
   /** Returns null while the member's record has not arrived. A member that is too old for the run has no zone. */
@@ -42,10 +42,9 @@ export interface Group {
   readonly positions: readonly number[];
 }
 
-/** Returns one group per zone, in stripe order. Without zones, all members form a single group. */
-export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>, zoning?: Zoning): Group[] {
+/** Returns one group per zone, in stripe order. */
+export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>, zoning: Zoning): Group[] {
   const present = [...members.keys()].filter((position) => !absent.has(members[position]!.id));
-  if (zoning === undefined) return [{ stripe: WHOLE_CIRCLE, positions: present }];
   const byZone = Map.groupBy(present, (position) => zoning.zoneOf(members[position]!));
   return Array.from(zoning.stripes, ([zone, stripe]) => ({ stripe, positions: byZone.get(zone) ?? [] }));
 }
@@ -54,8 +53,8 @@ export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>,
  * Returns each member's part of the load while some are absent. A member that ignores absences keeps its usual stripe, so
  * that nothing is sent twice. The members between two such stripes share what lies there.
  */
-export function stripesWithAbsences(view: AgreedView, absent: ReadonlySet<MemberId>, zoning?: Zoning): Stripe[] {
-  const isFixed = (position: number): boolean => zoning?.ignoresAbsences?.(view.members[position]!) ?? false;
+export function stripesWithAbsences(view: AgreedView, absent: ReadonlySet<MemberId>, zoning: Zoning): Stripe[] {
+  const isFixed = (position: number): boolean => zoning.ignoresAbsences?.(view.members[position]!) ?? false;
   const isAffected = view.ids.some((id) => absent.has(id)) && view.ids.some((_, position) => isFixed(position));
   if (!isAffected) return stripesIn(view, groupsIn(view, absent, zoning));
   const zones = groupsIn(view, new Set(), zoning);
@@ -83,6 +82,6 @@ export function stripesIn({ members }: AgreedView, groups: readonly Group[]): St
   return stripes;
 }
 
-export function knowsZones({ members }: AgreedView, zoning?: Zoning): boolean {
-  return zoning === undefined || members.every((member) => zoning.zoneOf(member) !== null);
+export function knowsZones({ members }: AgreedView, zoning: Zoning): boolean {
+  return members.every((member) => zoning.zoneOf(member) !== null);
 }

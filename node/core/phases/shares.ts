@@ -1,5 +1,5 @@
-// Computes this agent's share of a run that has zones or leaves out unready members. All members know the same views,
-// zones and unready members, so every iteration still has exactly one owner.
+// Computes this agent's share of a run, which depends on its zones and leaves out unready members. All members know the
+// same views, zones and unready members, so every iteration still has exactly one owner.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
@@ -32,11 +32,10 @@ export function segmentsWithout(
   readyFromMs: number,
   agreement: Pick<Agreement, "segments" | "steps">,
   nowMs: number,
-  zoning?: Zoning,
+  zoning: Zoning,
 ): Segment[] {
   const plain = agreement.segments();
   const firstMs = Math.max(plain[0]!.fromMs, nowMs - PAST_SHARES_MS);
-  if (absences.length === 0 && readyFromMs <= firstMs && zoning === undefined) return plain;
   const steps = agreement.steps();
   const segments: Segment[] = [];
   for (const fromMs of instantsFrom(firstMs, [{ fromMs: readyFromMs }, ...plain, ...absences])) {
@@ -58,12 +57,12 @@ export function instantsFrom(firstMs: number, periods: readonly { fromMs: number
 }
 
 /** Returns false while the zone of any member is unknown, because a guess could give an iteration two owners. */
-export function isComputable({ view, followed, holders }: Share, zoning?: Zoning): boolean {
+export function isComputable({ view, followed, holders }: Share, zoning: Zoning): boolean {
   const views = new Set([view, followed, ...holders.map((holder) => holder.view)]);
   return views.values().every((one) => one === null || knowsZones(one, zoning));
 }
 
-export function stripesWithout(absent: ReadonlySet<MemberId>, zoning?: Zoning): StripeIn {
+export function stripesWithout(absent: ReadonlySet<MemberId>, zoning: Zoning): StripeIn {
   const byView = new Map<AgreedView, readonly Stripe[]>();
   return (view, member) => {
     const stripes = byView.getOrInsertComputed(view, () => stripesWithAbsences(view, absent, zoning));

@@ -10,6 +10,8 @@ import { stripeAt } from "../../../node/plan/schedule/schedule.ts";
 import { CIRCLE, WHOLE_CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import { NOW } from "../support.ts";
 
+const ONE_ZONE = { stripes: new Map([["all", WHOLE_CIRCLE]]), zoneOf: () => "all" };
+
 function view(number, fromMs, ids) {
   const members = [...ids].map((id) => ({ id, incarnation: firstIncarnation(3), weight: 100, fromWindow: 0 }));
   return AgreedView.of({ number, fromWindow: windowOf(fromMs), members });
@@ -27,7 +29,7 @@ function parts(self, views, absences, times, { holders = [], readyFromMs = -Infi
     segments: () => steps.map((step) => ({ fromMs: step.fromMs, stripe: step.view.stripeOf(self) })),
     steps: () => steps,
   };
-  const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW);
+  const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW, ONE_ZONE);
   return times.map((atMs) => Math.round((100 * stripeAt(segments, NOW + atMs).width) / CIRCLE));
 }
 
@@ -68,11 +70,7 @@ describe("the shares of a run", () => {
 
 it("a member that ignores absences keeps its stripe, and the others send none of it", () => {
   const five = view(1, NOW, "abcde");
-  const zoning = {
-    stripes: new Map([["all", WHOLE_CIRCLE]]),
-    zoneOf: () => "all",
-    ignoresAbsences: ({ id }) => id === "c",
-  };
+  const zoning = { ...ONE_ZONE, ignoresAbsences: ({ id }) => id === "c" };
   const stripeIn = stripesWithout(new Set("ad"), zoning);
   const [a, b, c, d, e] = [..."abcde"].map((id) => stripeIn(five, id));
   assert.deepEqual(c, five.stripeOf("c"));
