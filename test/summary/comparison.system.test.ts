@@ -30,15 +30,16 @@ interface RunSpec {
 
 /** Builds a run with 100 log-normal durations per second, in which each second is correlated with the previous one. */
 function syntheticRun({ seconds, ms, total = seconds * 100, failed = 0, pauses = 0, bursts = 0 }: RunSpec): Summary {
-  const quantile = (sorted: readonly number[], p: number): number => sorted[Math.floor(p * sorted.length)]!;
+  const quantile = (sorted: Float64Array, p: number): number => sorted[Math.floor(p * sorted.length)]!;
   let drift = 0;
-  const all: number[] = [];
+  const all = new Float64Array(seconds * 100);
   const series = Array.from({ length: seconds }, (_, t) => {
     drift = 0.5 * drift + 0.04 * normal();
     // The first half of the run is a ramp, during which requests get slower every second.
     const level = ms * Math.exp(drift) * (1 + Math.min(t / seconds, 0.5)) * (random() < pauses ? 10 : 1);
-    const durations = Array.from({ length: 100 }, () => level * Math.exp(0.4 * normal())).sort((a, b) => a - b);
-    all.push(...durations);
+    const durations = all.subarray(t * 100, (t + 1) * 100);
+    for (let i = 0; i < 100; i++) durations[i] = level * Math.exp(0.4 * normal());
+    durations.sort();
     return {
       t,
       target: 100,
@@ -50,7 +51,7 @@ function syntheticRun({ seconds, ms, total = seconds * 100, failed = 0, pauses =
       agents: 1,
     };
   });
-  all.sort((a, b) => a - b);
+  all.sort();
   const full = fullSummary({ series });
   const duration = {
     ...full.metrics["http_req_duration"]!,
