@@ -134,7 +134,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
     return {
       name,
       target: [origins.http, ws, events, broker.url],
-      observe: { url: "/metrics" },
+      observe: { url: "/metrics", prometheus: prometheus.url, queries: { pods: "vector(4)" } },
       scenarios,
       thresholds,
     };
@@ -256,6 +256,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
       const cpu = (await line(run, "Target CPU")).sort((a, b) => a - b);
       assertNear(cpu[cpu.length >> 1], 0.5, 0.3);
       assert.deepEqual(new Set(await line(run, "Target memory")), new Set([5e7]));
+      assert.deepEqual(new Set((await graph(run, exprOf("Queries", ""))).pods), new Set([4]));
     });
 
     it(`${run}: messages, their latency and their loss are those that the broker saw`, async () => {
