@@ -7,6 +7,7 @@ import type { Renewable } from "../../net/address-book.ts";
 import type { Endpoint } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { doubtMs, endResponse, receivedMs } from "../../timing/receive-times.ts";
+import { stalledBetween } from "../../timing/stalls.ts";
 import type { ConnectTimings } from "../contract/connect-timings.ts";
 import type { PreparedRequest, Setup } from "../contract/driver.ts";
 import type { Carrier, MessageCall } from "./call.ts";
@@ -129,7 +130,8 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   }
 
   onConnected(timings: ConnectTimings): void {
-    this.#addedBeforeMs += this.#timings?.addedUntil(timings.openedMs) ?? 0;
+    const { openedMs } = timings;
+    this.#addedBeforeMs += this.#timings?.addedUntil(openedMs) ?? stalledBetween(this.#beganMs, openedMs);
     this.#timings = timings;
   }
 
