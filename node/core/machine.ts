@@ -77,8 +77,8 @@ export class SwarmMachine {
   readonly #abortMonitor: AbortMonitor;
   readonly #ceilings: Ceilings;
   readonly #wallClocks: WallClocks;
-  /** The swarm that this agent last founded to correct the time of other members. */
-  #correction: LineageId | null = null;
+  /** Peers are meant to join this swarm, because it corrects their time or because they were sent its state. */
+  #offered: LineageId | null = null;
   readonly #windows: WindowMonitor;
   readonly #results: Results;
   readonly #overlaps: Overlaps;
@@ -480,12 +480,13 @@ export class SwarmMachine {
   /**
    * Keeps a newcomer whose clock is behind from drawing a whole swarm back to its time. The newcomer founds its swarm
    * again with the peer's time, so that it is the younger one. The order of swarms, on which all agents must agree, thus
-   * needs no exception. A correction is meant to come first, even if it steps back.
+   * needs no exception. It keeps a swarm that it has offered: a peer that had joined would wait there for nobody, and
+   * would draw others in, because that swarm is the older one.
    */
   #giveWayTo(peer: PeerStatus, localMs: number): void {
     const isBehind = peer.sentAtMs - this.#nowMs > MAX_CLOCK_OFFSET_MS;
     if (!isBehind || !this.#membership.seemsOlderThan(peer, this.#nowMs)) return;
-    if (this.#membership.agreement.lineage.id === this.#correction || peer.rank === 2 || this.#activity() === 2) return;
+    if (this.#membership.agreement.lineage.id === this.#offered || peer.rank === 2 || this.#activity() === 2) return;
     this.#membership.foundAnew(peer.sentAtMs, Math.max(peer.bornMs + 1, peer.sentAtMs));
     this.#enterLineage(peer.sentAtMs, localMs);
   }
@@ -509,6 +510,8 @@ export class SwarmMachine {
     const reading = this.#wallClocks.ofMajority();
     if (reading?.member !== this.self || this.#membership.own().state !== "alive") return;
     const { agreement } = this.#membership;
+    // A lone agent with a link is about to join or be joined. It would undo `#giveWayTo`, and then give way again.
+    if (agreement.view.size === 1 && this.#out.links.size > 0) return;
     const rightMs = this.#nowMs + reading.offsetMs;
     // A run that has not ended by the earlier of the two times would seem active again after a step back. The runs of
     // other swarms are not dated by this one's time, so only the right time counts for them.
@@ -518,7 +521,7 @@ export class SwarmMachine {
     const isBusy = this.runs.hasWork(earlierMs) || this.runs.all().some(isOpen);
     if (isBusy || this.#quorumGate.nextLocalMs() !== NEVER || !agreement.hasQuorum(this.#nowMs)) return;
     this.#membership.foundAnew(rightMs, Math.min(agreement.lineage.bornMs - 1, rightMs));
-    if (agreement.view.size > 1) this.#correction = this.#membership.agreement.lineage.id;
+    if (agreement.view.size > 1) this.#offered = this.#membership.agreement.lineage.id;
     this.#enterLineage(rightMs, localMs);
   }
 
@@ -527,6 +530,7 @@ export class SwarmMachine {
    * ahead of it.
    */
   #sendState(peer: MemberId): void {
+    this.#offered = this.#membership.agreement.lineage.id;
     this.runs.forgetOldest(this.#nowMs);
     const batches = inBatches(this.runs.all());
     const last = batches.pop() ?? [];

@@ -150,6 +150,24 @@ for (const seed of seedsOf("1-4", "1-100"))
     });
   });
 
+for (const [size, skewMs] of [
+  [8, 5000],
+  [4, 60_000],
+])
+  it(`${size} agents that start together with clocks up to ${skewMs} ms off form one swarm within 5 s`, () => {
+    for (const seed of seedsOf("1-40", "1-300")) {
+      const world = new World(seed, { skewMs, driftPpm: 50 });
+      for (let i = 0; i < size; i++) {
+        world.join();
+        world.runFor(12.5);
+      }
+      world.runFor(5000);
+      const views = world.living().map((id) => world.agent(id).view());
+      const swarms = new Set(views.map(({ lineage, members }) => `${members.length} in ${lineage}`));
+      assert.deepEqual([...swarms], [`${size} in ${views[0].lineage}`], `seed ${seed}`);
+    }
+  });
+
 it("a lone agent follows its own clock once that has been set", () => {
   const world = new World(1);
   const id = world.join(1, -180_000);
