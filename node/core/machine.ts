@@ -480,8 +480,10 @@ export class SwarmMachine {
   /**
    * Keeps a newcomer whose clock is behind from drawing a whole swarm back to its time. The newcomer founds its swarm
    * again with the peer's time, so that it is the younger one. The order of swarms, on which all agents must agree, thus
-   * needs no exception. It keeps a swarm that it has offered: a peer that had joined would wait there for nobody, and
-   * would draw others in, because that swarm is the older one.
+   * needs no exception.
+   *
+   * An agent never gives up a swarm that corrects the time, even if that steps back. Nor does it give up one that a peer
+   * may have joined. That peer would be left without a majority, and others would join it because its swarm is older.
    */
   #giveWayTo(peer: PeerStatus, localMs: number): void {
     const isBehind = peer.sentAtMs - this.#nowMs > MAX_CLOCK_OFFSET_MS;
@@ -510,7 +512,7 @@ export class SwarmMachine {
     const reading = this.#wallClocks.ofMajority();
     if (reading?.member !== this.self || this.#membership.own().state !== "alive") return;
     const { agreement } = this.#membership;
-    // A lone agent with a link is about to join or be joined. It would undo `#giveWayTo`, and then give way again.
+    // A lone agent with a link will soon share a swarm. Returning to its own clock would only undo `#giveWayTo`.
     if (agreement.view.size === 1 && this.#out.links.size > 0) return;
     const rightMs = this.#nowMs + reading.offsetMs;
     // A run that has not ended by the earlier of the two times would seem active again after a step back. The runs of
