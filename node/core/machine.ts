@@ -513,7 +513,7 @@ export class SwarmMachine {
     if (reading?.member !== this.self || this.#membership.own().state !== "alive") return;
     const { agreement } = this.#membership;
     // A lone agent with a link will soon share a swarm. Returning to its own clock would only undo `#giveWayTo`.
-    if (agreement.view.size === 1 && this.#out.links.size > 0) return;
+    if (agreement.isAlone() && this.#out.links.size > 0) return;
     const rightMs = this.#nowMs + reading.offsetMs;
     // A run that has not ended by the earlier of the two times would seem active again after a step back. The runs of
     // other swarms are not dated by this one's time, so only the right time counts for them.
