@@ -140,9 +140,10 @@ export class SwarmMachine {
     this.#windows = new WindowMonitor(parts);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
-    this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
-      this.#phases.segmentsOf(run, this.#nowMs),
-    );
+    this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, {
+      segmentsOf: (run) => this.#phases.segmentsOf(run, this.#nowMs),
+      refusedShareOf: (run) => this.#phases.refusedShareOf(run, this.#nowMs),
+    });
     this.#queue = new Queue({ ...parts, assignments: this.#assignments });
     this.unreadable = new UnreadableRuns({ ...parts, change: (run, nowMs) => this.#assignments.change(run, nowMs) });
     this.#phases = new Phases({

@@ -30,6 +30,12 @@ const LEASE_MARGIN_MS = 0.01;
 /** After a stop, iterations in flight have this long to end. The guarantee "stop" allows no more. */
 const STOP_GRACE_MS = 1000;
 
+interface Shares {
+  /** Returns this agent's share of a run, or null while it is not ready for the run. */
+  segmentsOf(run: RunRecord): Segment[] | null;
+  refusedShareOf(run: RunRecord): Segment[] | null;
+}
+
 export class Assignments {
   readonly handovers: Handovers;
   readonly decisions: Decisions;
@@ -47,13 +53,12 @@ export class Assignments {
   /** The start time that the engine was given for each run. Once a run has begun, the engine cannot change that time. */
   readonly #startsMs = new Map<RunId, number>();
 
-  /** `segmentsOf` returns this agent's share of a run, or null while it is not ready for the run. */
   constructor(
     out: Outbox,
     runs: Runs,
     membership: Membership,
     leaving: GracefulLeave,
-    segmentsOf: (run: RunRecord) => Segment[] | null,
+    { segmentsOf, refusedShareOf }: Shares,
   ) {
     this.#segmentsOf = segmentsOf;
     this.#out = out;
@@ -66,6 +71,7 @@ export class Assignments {
       membership,
       leavesAtMs: () => leaving.atMs(),
       isReady: (run) => segmentsOf(run) !== null,
+      refusedShareOf,
       reassign: (run) => this.#assign(run),
     });
     this.passes = new Passes(out, runs, membership);

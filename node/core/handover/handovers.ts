@@ -35,6 +35,7 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, isActive } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { isRecipient, Owners } from "./owners.ts";
+import { refusedRanges } from "./refused-share.ts";
 import { RunHandover } from "./run-handover.ts";
 import { VuClaims } from "./vu-claims.ts";
 
@@ -45,6 +46,8 @@ export interface Deps {
   /** Returns when this agent stops sending load because it is leaving, or Infinity if it is not leaving. */
   leavesAtMs(): number;
   isReady(run: RunRecord): boolean;
+  /** Returns the share of a run that this agent does not send because it refuses the run, or null if it does not. */
+  refusedShareOf(run: RunRecord): Segment[] | null;
   /** Sends the load engine a new assignment for the run. */
   reassign(run: RunRecord): void;
 }
@@ -116,6 +119,7 @@ export class Handovers {
       if (run === undefined) this.#claims.delete(id);
       else if (runs.isOurs(run) && isActive(run, nowMs) && claims.turn(run, nowMs)) reassign(run);
     }
+    this.#takeRefused(nowMs);
     for (const [id, handover] of this.#runs) {
       const run = runs.get(id);
       if (run === undefined) this.#runs.delete(id);
@@ -143,6 +147,16 @@ export class Handovers {
 
   isMoving(run: RunRecord, scenario: number): boolean {
     return this.#runs.get(run.spec.id)?.isMoving(scenario) ?? false;
+  }
+
+  #takeRefused(nowMs: number): void {
+    const { runs, membership, refusedShareOf } = this.#deps;
+    for (const run of runs.all()) {
+      const share = run.control.absences !== undefined && this.#isUnderWay(run, nowMs) ? refusedShareOf(run) : null;
+      if (share === null) continue;
+      const byPool = refusedRanges(run, share, membership, nowMs);
+      if (byPool.size > 0) this.#of(run).takeRefused(byPool);
+    }
   }
 
   #underWay(nowMs: number): { run: RunRecord; handover: RunHandover }[] {

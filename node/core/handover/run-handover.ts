@@ -73,6 +73,8 @@ export class RunHandover {
    * gives up.
    */
   #forfeited: Range[] = [];
+  /** The pools whose ranges `takeRefused` has taken. */
+  readonly #refused = new Set<number>();
   readonly #transfers = new Map<number, Transfer>();
   /** The sender and sequence number of each transfer received, so that a repeated transfer is not applied twice. */
   readonly #received = new Set<string>();
@@ -133,6 +135,15 @@ export class RunHandover {
       this.#applied = this.#sequence;
     }
     if (this.#applied >= this.#awaited) this.#forfeited = [];
+  }
+
+  /** Takes, once for each pool, the ranges that fell to this agent although it refuses the run. */
+  takeRefused(byPool: ReadonlyMap<number, readonly Range[]>): void {
+    this.isClosed = true;
+    for (const [pool, ranges] of byPool) {
+      if (!this.#refused.has(pool)) this.#loose = this.#loose.concat(ranges);
+      this.#refused.add(pool);
+    }
   }
 
   hear(from: MemberId, message: Handover, nowMs: number): void {

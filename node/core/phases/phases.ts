@@ -193,6 +193,15 @@ export class Phases {
     return segmentsWithout(absences, self, participant.readyFromMs(run), agreement, nowMs, zoning);
   }
 
+  /** Returns the share that this agent has had before it was left out, or null unless it refuses the run for good. */
+  refusedShareOf(run: RunRecord, nowMs: number): Segment[] | null {
+    if (needsPreparation(run.spec) || this.admissions.of(run).state !== "refused") return null;
+    const { self, membership } = this.#deps;
+    const zoning = divisionOf(run.spec, membership.members);
+    const { absences = [] } = run.control;
+    return segmentsWithout(absences, self, Number.NEGATIVE_INFINITY, membership.agreement, nowMs, zoning);
+  }
+
   /** Returns whether this agent scrapes the target now. That is the task of the first ready member in hash order. */
   isObserver(run: RunRecord, nowMs: number): boolean {
     const { self, runs, membership } = this.#deps;

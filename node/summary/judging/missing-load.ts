@@ -66,7 +66,10 @@ function explained(
   const isTold = [refusals, emptyZones, crashedThreads, exhaustedData].some((find) => find(summary).length > 0);
   const rest = isTold ? "" : unexplainedText(unexplained);
   const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
-  const guess = rest === "" ? "" : `; an agent may run an older release, which records no causes${blocked}`;
+  const likely = summary.unready?.length
+    ? "an agent may have been left out only after the start"
+    : `an agent may run an older release, which records no causes${blocked}`;
+  const guess = rest === "" ? "" : `; ${likely}`;
   const { lost } = summary.agents;
   const ofAgents = lost > 0 ? `; ${counted(lost, "agent")} crashed or lost contact with the swarm` : "";
   const advice = because === "" && !isTold ? `${ofAgents}; see the agents' logs` : "";

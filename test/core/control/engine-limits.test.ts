@@ -19,7 +19,7 @@ function agent() {
   const [out, swarm] = [new Outbox(), { ...stubMembership(), hasRequestedJoin: true }];
   const time = { localMs: (ms) => ms - NOW, isCatchingUp: () => false };
   const leaving = { atMs: () => Infinity, drainsUntilMs: () => -Infinity };
-  const own = new Assignments(out, new Runs(), swarm, leaving, () => SHARE);
+  const own = new Assignments(out, new Runs(), swarm, leaving, { segmentsOf: () => SHARE, refusedShareOf: () => null });
   return {
     swarm,
     time,
