@@ -134,7 +134,11 @@ async function overload(t, { fault, tool, protocol }, descriptors) {
   // A script's gRPC message is freed once it has been read, so a large one would only cost time.
   const isFreed = tool === TOOLS.k6 && protocol === "gRPC" && /never answers|drips/.test(fault);
   const filler = "x".repeat(isSmall || isFreed ? 1024 : 320 * 1024);
-  const target = spawn(process.execPath, [join(import.meta.dirname, "target.ts"), fault, protocol], {
+  // A plan discards the messages that it does not wait for. They would use up the CPU before the descriptors run out, so
+  // they begin only then.
+  const isPaused = isSmall && tool === TOOLS.plan && protocol === "WebSocket" && fault === "sends without end";
+  const args = [fault, protocol, ...(isPaused ? ["--paused"] : [])];
+  const target = spawn(process.execPath, [join(import.meta.dirname, "target.ts"), ...args], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   t.after(() => target.kill("SIGKILL"));
@@ -152,6 +156,7 @@ async function overload(t, { fault, tool, protocol }, descriptors) {
     assertNoCrash(live);
     assert.ok(!isOver, `no limit was reached: ${JSON.stringify(live.iterations)}\n${command.output.text}`);
     isFull = isAtLimit(live) || (keepsNothing && live.durationSeconds >= FLOOD_SECONDS);
+    if (isFull && isPaused) target.stdin.write("\n");
   }
   t.diagnostic(
     `The agents hold ${swarm.agents.map(({ cgroup }) => Math.round(cgroup.usedBytes / MIB)).join(", ")} MiB.`,

@@ -1,20 +1,23 @@
 // `node target.ts FAULT PROTOCOL` is a TLS server on loopback that misbehaves. It prints its port. When its stdin ends,
-// it prints how many connections or requests have met the fault, and exits.
+// it prints how many connections or requests have met the fault, and exits. With `--paused` it sends without end only
+// once a line has come on its stdin.
 
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { readSync, writeSync } from "node:fs";
 import { createSecureServer } from "node:http2";
 import { createServer as createHttpsServer } from "node:https";
 import { createServer as createTcpServer } from "node:net";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 
-const [fault, protocol] = process.argv.slice(2);
+const [fault, protocol, flag] = process.argv.slice(2);
 const TLS = { key: KEY, cert: CERTIFICATE };
 const TEXT = Buffer.alloc(2 ** 15, "x");
 /** This makes `TEXT` a whole message: a gRPC prefix with the start of field 1, or the header of a text frame. */
 const PREFIXES = { gRPC: [0, 0, 0, 0x80, 4, 0x0a, 0x80, 0x80, 2], WebSocket: [0x81, 126, 0x80, 0] };
 const MESSAGE = Buffer.concat([Buffer.from(PREFIXES[protocol] ?? []), TEXT]);
 const ignore = () => {};
+const resumed = flag === "--paused" ? once(process.stdin, "data") : Promise.resolve();
 let met = 0;
 
 function misbehave(input, output, beginResponse = ignore) {
@@ -28,7 +31,7 @@ function misbehave(input, output, beginResponse = ignore) {
   // Node accepts one connection in each turn of its event loop, so a turn must not serve every open stream.
   const pour = () => output.write(MESSAGE, (error) => error || inTurn(pour));
   if (fault === "drips") drip(0);
-  else pour();
+  else void resumed.then(pour);
 }
 
 const turns = [];
