@@ -141,7 +141,7 @@ export class SwarmMachine {
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, {
-      segmentsOf: (run) => this.#phases.segmentsOf(run, this.#nowMs),
+      segmentsOf: (run, isFirst) => this.#phases.segmentsOf(run, isFirst, this.#nowMs),
       refusedShareOf: (run) => this.#phases.refusedShareOf(run, this.#nowMs),
     });
     this.#queue = new Queue({ ...parts, assignments: this.#assignments });

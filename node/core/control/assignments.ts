@@ -32,7 +32,7 @@ const STOP_GRACE_MS = 1000;
 
 interface Shares {
   /** Returns this agent's share of a run, or null while it is not ready for the run. */
-  segmentsOf(run: RunRecord): Segment[] | null;
+  segmentsOf(run: RunRecord, isFirst: boolean): Segment[] | null;
   refusedShareOf(run: RunRecord): Segment[] | null;
 }
 
@@ -44,7 +44,7 @@ export class Assignments {
   readonly #runs: Runs;
   readonly #membership: Membership;
   readonly #leaving: GracefulLeave;
-  readonly #segmentsOf: (run: RunRecord) => Segment[] | null;
+  readonly #segmentsOf: Shares["segmentsOf"];
   /** The end of the lease that was last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
   /** `#checkedMs` is the swarm time of the last lease check. Only heartbeats from `#neededWindow` on may extend the lease. */
@@ -70,7 +70,7 @@ export class Assignments {
       runs,
       membership,
       leavesAtMs: () => leaving.atMs(),
-      isReady: (run) => segmentsOf(run) !== null,
+      isReady: (run) => segmentsOf(run, false) !== null,
       refusedShareOf,
       reassign: (run) => this.#assign(run),
     });
@@ -228,7 +228,7 @@ export class Assignments {
     // An agent that joined after the run's end has nothing to interrupt, and must not count as one of its agents.
     if ((interruptedAtMs ?? 0) > endAtMs(run) && !this.#startsMs.has(run.spec.id)) return;
     this.decisions.follow(run);
-    const share = this.#segmentsOf(run);
+    const share = this.#segmentsOf(run, !this.wasAssigned(run.spec.id));
     if (share === null) return;
     const own = this.decisions.narrowed(run, share);
     // If this engine started `lagMs` late, delay its takeovers by as much, or it would repeat other agents' iterations.

@@ -25,11 +25,10 @@ export function refusedRanges(
   // An agent that has not heard of its absence cannot know whether that began before the scenario.
   if (startAtMs === null || !absences.some(({ member }) => member === self) || !agreement.hasLease(nowMs))
     return byPool;
-  const knownFromMs = Math.max(share[0]!.fromMs, agreement.shareKeptSinceMs());
   const pools = poolsOf(run.spec.plan);
   for (const [pool, { kind, scenario, vus, total }] of pools.entries()) {
     const startMs = startAtMs + timedPlanOf(run).scenarios[scenario]!.startTimeMs;
-    if (kind !== "iterations" || startMs < knownFromMs || startMs > nowMs) continue;
+    if (kind !== "iterations" || startMs < agreement.shareKeptSinceMs() || startMs > nowMs) continue;
     const stripe = stripeAt(share, startMs);
     const all = Array.from({ length: vus }, (_, vu) => ({ pool, vu, from: 0, to: Math.ceil((total - vu) / vus) }));
     byPool.set(

@@ -5,9 +5,17 @@ import type { Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { hasDependents } from "../../plan/schedule/sequence.ts";
+import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
 import type { In } from "../events.ts";
 import type { Bitset, Frame, StartQuestion } from "../frame.ts";
-import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
+import {
+  MAX_REASON_LENGTH,
+  MIN_DIRECTOR_POLL_MS,
+  NEVER,
+  PAST_SHARES_MS,
+  PHASE_SLACK_MS,
+  WINDOW_MS,
+} from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
@@ -177,29 +185,44 @@ export class Phases {
     return this.#tracked.values().some(({ participant }) => participant?.isInPhase === true);
   }
 
-  /** Returns this agent's share of a run, or null while it is not ready. */
-  segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
-    const { self, membership } = this.#deps;
-    const { agreement, members } = membership;
+  /** Returns this agent's share of a run, or null while it is not ready. `isFirst` is true if the engine knows no earlier one. */
+  segmentsOf(run: RunRecord, isFirst: boolean, nowMs: number): Segment[] | null {
+    const { agreement, members } = this.#deps.membership;
     const zoning = divisionOf(run.spec, members);
     if (!agreement.steps().every((step) => isComputable(step, zoning)))
       this.#reassignAtMs = Math.min(this.#reassignAtMs, nowMs + RECORD_POLL_MS);
     if (this.admissions.of(run).state !== "accepted") return null;
-    const { absences = [] } = run.control;
-    if (!needsPreparation(run.spec))
-      return segmentsWithout(absences, self, Number.NEGATIVE_INFINITY, agreement, nowMs, zoning);
+    if (!needsPreparation(run.spec)) return this.#shareOf(run, Number.NEGATIVE_INFINITY, isFirst, nowMs);
     const participant = this.#tracked.get(run.spec.id)?.participant;
     if (participant?.isReady !== true || participant.planHash !== run.spec.planHash) return null;
-    return segmentsWithout(absences, self, participant.readyFromMs(run), agreement, nowMs, zoning);
+    return this.#shareOf(run, participant.readyFromMs(run), isFirst, nowMs);
   }
 
   /** Returns the share that this agent has had before it was left out, or null unless it refuses the run for good. */
   refusedShareOf(run: RunRecord, nowMs: number): Segment[] | null {
     if (needsPreparation(run.spec) || this.admissions.of(run).state !== "refused") return null;
+    return this.#shareOf(run, Number.NEGATIVE_INFINITY, true, nowMs);
+  }
+
+  /**
+   * A first segment also stands for all earlier times, and fixed iterations are divided by the stripes at their start. So a
+   * first share reaches back to the run's start, and is empty for the time that the agreement has forgotten.
+   */
+  #shareOf({ spec, control }: RunRecord, readyFromMs: number, isFirst: boolean, nowMs: number): Segment[] {
     const { self, membership } = this.#deps;
-    const zoning = divisionOf(run.spec, membership.members);
-    const { absences = [] } = run.control;
-    return segmentsWithout(absences, self, Number.NEGATIVE_INFINITY, membership.agreement, nowMs, zoning);
+    const { agreement, members } = membership;
+    const neededMs = isFirst ? (control.startAtMs ?? NEVER) : NEVER;
+    const sinceMs = Math.min(nowMs - PAST_SHARES_MS, neededMs);
+    const known = segmentsWithout(
+      control.absences ?? [],
+      self,
+      readyFromMs,
+      agreement,
+      sinceMs,
+      divisionOf(spec, members),
+    );
+    const isForgotten = neededMs < known[0]!.fromMs && known[0]!.stripe.width > 0;
+    return isForgotten ? [{ fromMs: neededMs, stripe: EMPTY_STRIPE }, ...known] : known;
   }
 
   /** Returns whether this agent scrapes the target now. That is the task of the first ready member in hash order. */

@@ -7,7 +7,7 @@ import type { Agreement } from "../agreement/agreement.ts";
 import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
 import { assert } from "../assert.ts";
 import type { ViewMember } from "../frame.ts";
-import { NEVER, PAST_SHARES_MS } from "../limits.ts";
+import { NEVER } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import { knowsZones, stripesWithAbsences, type Zoning, zoningOf } from "../membership/run-stripes.ts";
 import type { Absence, MemberId, RunSpec } from "../records.ts";
@@ -25,17 +25,20 @@ export function divisionOf(spec: RunSpec, members: Members): Zoning {
   return { ...zoningOf(spec, members), ignoresAbsences: (member) => isBeyondAbsences(member, spec) };
 }
 
-/** Returns the part of the load of member `self` over time. It is empty before `readyFromMs` and during `absences`. */
+/**
+ * Returns the part of the load of member `self` from `sinceMs` on. It is empty before `readyFromMs` and during `absences`.
+ * The first segment begins later if the agreement has forgotten the earlier shares.
+ */
 export function segmentsWithout(
   absences: readonly Absence[],
   self: MemberId,
   readyFromMs: number,
   agreement: Pick<Agreement, "segments" | "steps">,
-  nowMs: number,
+  sinceMs: number,
   zoning: Zoning,
 ): Segment[] {
   const plain = agreement.segments();
-  const firstMs = Math.max(plain[0]!.fromMs, nowMs - PAST_SHARES_MS);
+  const firstMs = Math.max(plain[0]!.fromMs, sinceMs);
   const steps = agreement.steps();
   const segments: Segment[] = [];
   for (const fromMs of instantsFrom(firstMs, [{ fromMs: readyFromMs }, ...plain, ...absences])) {

@@ -29,7 +29,7 @@ function parts(self, views, absences, times, { holders = [], readyFromMs = -Infi
     segments: () => steps.map((step) => ({ fromMs: step.fromMs, stripe: step.view.stripeOf(self) })),
     steps: () => steps,
   };
-  const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW, ONE_ZONE);
+  const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW - 2000, ONE_ZONE);
   return times.map((atMs) => Math.round((100 * stripeAt(segments, NOW + atMs).width) / CIRCLE));
 }
 
