@@ -145,8 +145,11 @@ export function readText(max: number, min = 1): (input: unknown) => Read<string>
 
 /** Returns a reader that accepts a string which matches `pattern`. `help` describes the format in the error message. */
 export function readMatch(pattern: RegExp, help: string): (input: unknown) => Read<string> {
-  return (input) =>
-    typeof input === "string" && pattern.test(input) ? good(input) : bad(`must be ${help}, but is ${shown(input)}`);
+  return (input) => {
+    if (typeof input === "string" && pattern.test(input)) return good(input);
+    const needsQuotes = (typeof input === "number" || typeof input === "boolean") && pattern.test(String(input));
+    return bad(needsQuotes ? `must be text; write "${input}" in quotes` : `must be ${help}, but is ${shown(input)}`);
+  };
 }
 
 export function readInteger(min: number, max: number): (input: unknown) => Read<number> {
