@@ -23,7 +23,8 @@ const SYSTEM_GROUPS = {
 const NIGHTLY_GROUPS = {
   "cluster-one-test": /^test\/kubernetes\/one-test/,
   "cluster-installers": /^test\/kubernetes\/installers/,
-  cluster: /^test\/kubernetes\//,
+  // Only a special runner has a cluster, so these groups hold no file that can do without one.
+  cluster: /^test\/(kubernetes\/(?!many-nodes)|tools\/jmeter\/image)/,
   "chaos-long": /^test\/chaos\/long/,
   chaos: /^test\/(chaos|zones)\//,
   hostile: /^test\/hostile\//,
@@ -56,7 +57,7 @@ const PURE_FOLDERS = /^test\/(common|conventions|core|plan|sim|summary|wire|tool
 /**
  * - `simulated`: time is virtual or plays no part, so the file runs at the lowest priority.
  * - `functional`: the file uses real timers but judges no time, so it runs beside others.
- * - `real-time`: the file judges a time or a rate, so no other test runs meanwhile.
+ * - `real-time`: the file judges a time or a rate, so only a simulated file may run meanwhile.
  */
 export const KINDS = ["simulated", "functional", "real-time"] as const;
 export type Kind = (typeof KINDS)[number];
