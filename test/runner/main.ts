@@ -1,5 +1,5 @@
 // Implements `npm test`, and with `--system` or `--nightly` the other two suites. The real-time tests run first, one by one.
-// Functional tests often wait and leave the cores idle, so the simulated ones run beside them at the lowest priority.
+// Tests with real timers often wait and leave the cores idle, so the simulated ones run beside them at the lowest priority.
 // Arguments name files, folders, groups or kinds. Other options, written as `--name=value`, go to `node --test`.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ import { Results } from "./results.ts";
 /** How many files run at a time. A system test starts several processes, so more of them would starve two cores. */
 const CONCURRENCY = {
   quick: { "real-time": 1, functional: 4, simulated: 2 },
-  system: { "real-time": 1, functional: 3, simulated: 2 },
+  system: { "real-time": 1, functional: 4, simulated: 1 },
   nightly: { "real-time": 1, simulated: 2 },
 };
 
@@ -156,8 +156,10 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
 if (chosen.some((file) => suiteOf(file) !== "quick") && resolve(".") === resolve(ROOT)) await installedPackage();
 if (chosen.length >= MIN_COMPILED_FILES) spawnSync(process.execPath, [COMPILE, ...chosen], { env });
 console.log(`Running ${chosen.length} test files. Each dot is a process that has passed.`);
-await run("real-time");
-await Promise.all([run("simulated"), run("functional")]);
+const realTime = run("real-time");
+// Only the system suite gives the simulated tests a session, without which they would not yield to a real-time test.
+if (suite !== "system") await realTime;
+await Promise.all([run("simulated"), realTime.then(() => run("functional"))]);
 results.storeTimes(`.cache/test-times/${suite}.tsv`);
 results.print();
 process.exitCode = results.hasFailed ? 1 : 0;

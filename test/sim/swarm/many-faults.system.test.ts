@@ -9,7 +9,7 @@ import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import type { Plan } from "../../../node/plan/types.ts";
 import { EPOCH_MS, World } from "../../../sim/world/world.ts";
 import { plan, threshold } from "../../core/support.ts";
-import { seedsOf } from "../../support/nightly.ts";
+import { IS_NIGHTLY, seedsOf } from "../../support/nightly.ts";
 import { assertHeld } from "../rates.ts";
 
 const RATE = 1000;
@@ -30,9 +30,9 @@ function swarm(seed: number, agents: number): World {
   return world;
 }
 
-/** Runs a plan on 50 agents. The keys of `faults` are seconds since the start of the run. */
-function run(seed: number, faults: Record<number, (world: World) => void>, what: Plan = STEADY): Ran {
-  const world = swarm(seed, 50);
+/** Runs a plan. The keys of `faults` are seconds since the start of the run. */
+function run(seed: number, faults: Record<number, (world: World) => void>, what: Plan = STEADY, agents = 50): Ran {
+  const world = swarm(seed, agents);
   world.publish(world.living()[0]!, what);
   const startMs = world.nowMs + 2000;
   for (const second of Object.keys(faults)
@@ -252,11 +252,12 @@ describe("a plan that waits for agents", () => {
 });
 
 describe("a threshold that aborts", () => {
+  const agents = IS_NIGHTLY ? 50 : 12;
   const aborting = (delayAbortEvalMs: number, abortOnFail = true) =>
     plan(RATE, SECONDS, { thresholds: [threshold("count<1", "http_reqs", { abortOnFail, delayAbortEvalMs })] });
 
   it("stops the run on all agents with the reason aborted, but not before delayAbortEval", () => {
-    const ran = run(1, {}, aborting(4000));
+    const ran = run(1, {}, aborting(4000), agents);
     const summary = summaryOf(ran.world, ran.world.living()[7]!);
     assert.deepEqual([summary.state, summary.verdict], ["aborted", "fail"]);
     const after = Date.parse(summary.endedAt!) - ran.startMs;
@@ -269,7 +270,7 @@ describe("a threshold that aborts", () => {
       firstInHashOrder(RUN, world.living(), ABORT_MONITORS)
         .slice(0, 2)
         .forEach((id) => world.crash(id));
-    const { world } = run(2, { 1: crash }, aborting(4000));
+    const { world } = run(2, { 1: crash }, aborting(4000), agents);
     assert.equal(summaryOf(world, world.living()[0]!).state, "aborted");
   });
 
@@ -282,7 +283,7 @@ describe("a threshold that aborts", () => {
   ];
   for (const [name, what] of not) {
     it(`${name} lets the run finish`, () => {
-      const ran = run(3, {}, what);
+      const ran = run(3, {}, what, agents);
       const summary = summaryOf(ran.world, ran.world.living()[0]!);
       assert.deepEqual([summary.state, summary.verdict], ["finished", "fail"]);
       assert.equal(ran.world.target.distinct(RUN), RATE * SECONDS);
