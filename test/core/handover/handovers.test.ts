@@ -22,7 +22,7 @@ class Agent {
     this.run = run;
     this.handovers = new Handovers({
       out: this.out,
-      runs: { get: () => run, isOurs: () => this.isOurs },
+      runs: { get: () => run, all: () => [run], isOurs: () => this.isOurs },
       membership: this.swarm,
       leavesAtMs: () => this.leavesAtMs,
       isReady: () => this.isReady,

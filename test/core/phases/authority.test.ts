@@ -58,7 +58,11 @@ it("sends nothing while the zone of a member or of a former owner is unknown, an
     agreement.steps = () => [{ fromMs: 0, view: agreement.view, followed: null, holders }];
     agreement.segments = () => [{ fromMs: 0, stripe: agreement.view.stripeOf("a") }];
     const phases = new Phases({ self: "a", membership });
-    const [{ stripe }] = phases.segmentsOf(runOf(plan(1, 60, { zones: [{ name: "east", weight: 1 }] }), NOW), NOW);
+    const [{ stripe }] = phases.segmentsOf(
+      runOf(plan(1, 60, { zones: [{ name: "east", weight: 1 }] }), NOW),
+      false,
+      NOW,
+    );
     assert.deepEqual([stripe.width > 0, phases.nextMs() < NOW + 500], [sends, !sends]);
   }
 });
