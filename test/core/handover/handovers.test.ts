@@ -26,6 +26,7 @@ class Agent {
       membership: this.swarm,
       leavesAtMs: () => this.leavesAtMs,
       isReady: () => this.isReady,
+      refusedShareOf: () => null,
       reassign() {},
     });
     this.assign(WHOLE_CIRCLE);
