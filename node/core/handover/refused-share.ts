@@ -3,7 +3,7 @@
 // Fixed iterations are divided once, at their scenario's start. A member that refuses a run is normally left out before
 // then. On a busy machine that may come too late, and no engine would ever hold the iterations of that member's VUs.
 
-import { placeOfRange, poolsOf, type Range } from "../../plan/schedule/pools.ts";
+import { placeOfRange, poolsOf, type Range, roundCountOf } from "../../plan/schedule/pools.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { owns } from "../../plan/schedule/stripe.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -26,11 +26,11 @@ export function refusedRanges(
   if (startAtMs === null || !absences.some(({ member }) => member === self) || !agreement.hasLease(nowMs))
     return byPool;
   const pools = poolsOf(run.spec.plan);
-  for (const [pool, { kind, scenario, vus, total }] of pools.entries()) {
+  for (const [pool, { kind, scenario, vus }] of pools.entries()) {
     const startMs = startAtMs + timedPlanOf(run).scenarios[scenario]!.startTimeMs;
     if (kind !== "iterations" || startMs < agreement.shareKeptSinceMs() || startMs > nowMs) continue;
     const stripe = stripeAt(share, startMs);
-    const all = Array.from({ length: vus }, (_, vu) => ({ pool, vu, from: 0, to: Math.ceil((total - vu) / vus) }));
+    const all = Array.from({ length: vus }, (_, vu) => ({ pool, vu, from: 0, to: roundCountOf(pools[pool]!, vu) }));
     byPool.set(
       pool,
       all.filter((range) => range.to > 0 && owns(stripe, placeOfRange(pools, range))),

@@ -121,6 +121,11 @@ export function firstRowCount(count: number, executor: Executor): number {
   return hasReserve ? Math.min(count, Math.max(plannedVus(executor), Math.ceil(count / 2))) : count;
 }
 
+/** Returns how many of a pool's numbers belong to a VU. */
+export function roundCountOf({ vus, total }: Pool, vu: number): number {
+  return Math.max(0, Math.ceil((total - vu) / vus));
+}
+
 export function placeOfRange(all: readonly Pool[], { pool, vu }: Pick<Range, "pool" | "vu">): number {
   return (all[pool]!.firstPlace ?? 0) + vu;
 }

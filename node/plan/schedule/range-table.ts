@@ -3,7 +3,7 @@
 // Load threads take numbers while the main thread adds and releases ranges. Each VU's round, the index of its next
 // number, changes only atomically, so a number is either taken or released, and never both.
 
-import type { Pool, Range, RangeOrders } from "./pools.ts";
+import { type Pool, type Range, type RangeOrders, roundCountOf } from "./pools.ts";
 import type { Stripe } from "./stripe.ts";
 import { VuPlacement } from "./vu-placement.ts";
 
@@ -88,9 +88,8 @@ export class RangeTable {
   /** At a scenario's start, gives a thread all numbers of the VUs that `stripe` assigns to it. Runs once per thread. */
   deal(thread: number, stripe: Stripe, placement = new VuPlacement(this.pool.firstPlace)): void {
     if (Atomics.exchange(this.#words, DEALT + thread, 1) === 1) return;
-    const { vus, total } = this.pool;
-    for (const vu of placement.between(stripe, 0, vus))
-      this.#store(vu, 0, Math.max(0, Math.ceil((total - vu) / vus)), thread);
+    for (const vu of placement.between(stripe, 0, this.pool.vus))
+      this.#store(vu, 0, roundCountOf(this.pool, vu), thread);
     Atomics.add(this.#words, VERSION, 1);
     // Report at once, because a crash would lose these iterations until another agent has a backup of the report.
     if (this.pool.kind === "iterations" && this.isInSwarm) this.#onLimited();
