@@ -58,6 +58,8 @@ for (const [what, cases, options] of [
 }
 
 it("sends no fixed iteration twice if an agent accepts so late that it has forgotten the view of the start", () => {
-  for (const seed of [1, 2, 3])
-    assert.equal(outcomeOf(seed, [], { acceptsAfterMs: 6500, leavesAfterMs: 2050 }).twice, 0, `seed ${seed}`);
+  for (const seed of [1, 2, 3]) {
+    const { received, twice } = outcomeOf(seed, [], { acceptsAfterMs: 6500, leavesAfterMs: 2050 });
+    assert.deepEqual([received > 0, twice], [true, 0], `seed ${seed}`);
+  }
 });
