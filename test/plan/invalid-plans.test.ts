@@ -13,6 +13,7 @@ const INVALID: readonly (readonly [text: string, path: string, message: RegExp])
   [HEAD, "scenarios", /is missing/],
   [plan({}).replace('"x"', '"a/b"'), "name", /1 to 64 letters/],
   [plan({}).replace('"x"', '"a "'), "name", /spaces between them/],
+  [plan({}, { name: 404 }), "name", /must be text; write "404" in quotes/],
   [plan({}, { taget: 1 }), "taget", /not a known key \(did you mean target\?\)/],
   [plan({}, { $schema: 1 }), '["$schema"]', /must be text/],
   [plan({}, { toString: 1 }), "toString", /not a known key/],

@@ -50,6 +50,14 @@ it("load that no period accounts for is unexplained", () => {
   assert.doesNotMatch(headlineOf(500, [KILLED], { timelineOmitted: 7 }), /unexplained/);
 });
 
+it("the likely cause of unexplained load is an agent that was left out, if there is one", () => {
+  const reasonOf = (more) => verdictOf(missing(500, [], more)).reasons.join();
+  assert.match(reasonOf({}), /may run an older release/);
+  const reason = reasonOf({ unready: [{ agent: "b", reason: "no files" }] });
+  assert.match(reason, /may have been left out only after the start/);
+  assert.doesNotMatch(reason, /older release/);
+});
+
 it("names --late-limit only if most of the missing load was late", () => {
   const reasonOf = (late) =>
     verdictOf(run({ iterations: { scheduled: 1000, started: 900, dropped: { late }, lost: 100 - late } })).reasons[0];
