@@ -106,7 +106,7 @@ const ROWS = {
     usual: ["k6"],
     test: { path: "hung", seconds: 7 },
     all: [0, /^INCOMPLETE: the target did not answer/],
-    Locust: [1, /^FAILED: the target did not answer for \d+s(, starting at [01]s|;)/],
+    Locust: [1, /^FAILED: Locust's exit code is 1; .*the target did not answer for \d+s(, starting at [01]s|;)/],
   },
   "a target that hangs for a run too short to call it a timeout": {
     usual: ["plan"],
@@ -143,7 +143,7 @@ const ROWS = {
     JMeter: [0, OVERLOADED],
   },
 };
-const LOST = [111, /^INCOMPLETE: .*1 agent lost/];
+const LOST = [111, /^INCOMPLETE: [\d.]+% of the load was not sent; agent victim-\w+ was lost at \d+s$/];
 
 async function listening(onRequest) {
   const server = createServer(onRequest);
