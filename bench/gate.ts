@@ -1,7 +1,8 @@
 // Implements `npm run bench -- gate`, which counts the false alarms and the detections of `--baseline` against a real
-// server with five endpoints. One agent sends all runs, because starting one costs more than a run.
+// server with five endpoints. Agents stay up between runs, because starting one costs more than a run. Runs at the same time
+// have separate agents, as a swarm would not compare runs that it knows to have shared their target.
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
@@ -26,6 +27,14 @@ async function portOf(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
+async function untilReady(agent: ChildProcess, api: string): Promise<void> {
+  agent.stderr!.resume();
+  while (!(await fetch(`http://${api}/readyz`).catch(() => null))?.ok) {
+    if (agent.exitCode !== null) throw new Error(`the agent ended with ${agent.exitCode}`);
+    await sleep(200);
+  }
+}
+
 async function inGroups<T>(count: number, make: (i: number) => Promise<T>): Promise<T[]> {
   const all: T[] = [];
   while (all.length < count)
@@ -41,26 +50,29 @@ export async function run(args: string[]): Promise<boolean> {
     const [, name, factor] = request.url!.split("/");
     setTimeout(() => response.end(), LATENCIES_MS[name!]! * Number(factor) * (1 + REQUEST_NOISE * Math.random()));
   });
-  const probe = createServer();
-  const [base, api] = [`http://127.0.0.1:${await portOf(target)}`, `127.0.0.1:${await portOf(probe)}`];
-  await probe[Symbol.asyncDispose]();
+  const base = `http://127.0.0.1:${await portOf(target)}`;
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-bench-"));
   const [program, ...first] = installedCommand();
   const start = (...more: string[]) =>
     spawn(program, [...first, ...more], { cwd: folder.path, stdio: ["ignore", "ignore", "pipe"] });
-  using agent = start("agent", "--api", api, "--listen", "127.0.0.1:0", "--workers", "1", "--state-dir", "state");
-  agent.stderr.resume();
-  while (!(await fetch(`http://${api}/readyz`).catch(() => null))?.ok) {
-    if (agent.exitCode !== null) throw new Error(`the agent ended with ${agent.exitCode}`);
-    await sleep(200);
+  using agents = new DisposableStack();
+  const apis: string[] = [];
+  while (apis.length < AT_ONCE) {
+    const probe = createServer();
+    const api = `127.0.0.1:${await portOf(probe)}`;
+    await probe[Symbol.asyncDispose]();
+    const place = ["--api", api, "--listen", "127.0.0.1:0", "--state-dir", `state-${apis.length}`];
+    await untilReady(agents.use(start("agent", "--workers", "1", ...place)), api);
+    apis.push(api);
   }
+  let runs = 0;
   const names = Object.keys(LATENCIES_MS);
   const publish = async (id: string, slow: string | null, flags: string[]): Promise<Summary> => {
     const factor = 1 + RUN_NOISE * Math.random();
     const flow = names.map((name) => ({ name, get: `/${name}/${factor * (name === slow ? 1.25 : 1)}` }));
     const scenarios = { main: { executor: "constant-arrival-rate", rate: 20, duration: "2s", flow } };
     writeFileSync(join(folder.path, `${id}.yaml`), JSON.stringify({ name: "gate", target: base, scenarios }));
-    const command = start("publish", `${id}.yaml`, "--to", api, "--json", `${id}.json`, ...flags);
+    const command = start("publish", `${id}.yaml`, "--to", apis[runs++ % AT_ONCE]!, "--json", `${id}.json`, ...flags);
     const [messages] = await Promise.all([text(command.stderr), once(command, "exit")]);
     if (!existsSync(join(folder.path, `${id}.json`))) throw new Error(`run ${id} has no summary: ${messages}`);
     return JSON.parse(readFileSync(join(folder.path, `${id}.json`), "utf8"));
