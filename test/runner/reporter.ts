@@ -19,15 +19,18 @@ export type Report = { readonly file: string } & (
 );
 
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  // The cells of a table have the same names in each suite. Node reports a start just before its result, also for concurrent tests.
+  const names: string[] = [];
   for await (const event of events) {
-    const found = reportOf(event);
+    if (event.type === "test:start") names[event.data.nesting] = event.data.name;
+    const found = reportOf(event, names);
     // JSON leaves Unicode's line separators as they are, and readline would split there.
     if (found !== undefined) yield `${REPORT_MARK}${JSON.stringify(found).replace(/[\u2028\u2029]/g, " ")}\n`;
   }
   yield `${REPORT_MARK}\n`;
 }
 
-function reportOf({ type, data }: TestEvent): Report | undefined {
+function reportOf({ type, data }: TestEvent, names: string[]): Report | undefined {
   const path = data?.entryFile ?? data?.file;
   if (path === undefined) return undefined;
   const file = relative(".", path);
@@ -46,7 +49,8 @@ function reportOf({ type, data }: TestEvent): Report | undefined {
   if (type === "test:pass") return data.details.type === "suite" ? undefined : { type: "passed", ...test };
   // A suite that failed only through its tests adds nothing to them.
   if (data.details.error.failureType === "subtestsFailed") return undefined;
-  return { type: "failed", ...test, message: describe(data.details.error) };
+  const name = [...names.slice(0, data.nesting), data.name].join(" > ");
+  return { type: "failed", file, name, message: describe(data.details.error) };
 }
 
 function describe({ cause, message }: Error): string {

@@ -16,7 +16,7 @@ const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 const LIST = fileURLToPath(new URL("list.ts", import.meta.url));
 const TREE = {
   "core/sums.test.ts": `describe("sums", () => { it("adds", () => console.log("noise")); it("later", { skip: "no" }, () => {}); });`,
-  "api/bad.test.ts": `it("breaks", () => { fs.appendFileSync("attempts", "x"); throw new Error("on purpose"); });`,
+  "api/bad.test.ts": `describe("row", () => it("breaks", () => { fs.appendFileSync("attempts", "x"); throw new Error("on purpose"); }));`,
   "api/crash.test.ts": `// Process: its own\nconsole.error("last words"); process.exit(3);`,
   "plan/early.test.ts": `it("exits", () => process.exit(0));`,
   "plan/later.test.ts": `it("is never reached", () => {});`,
@@ -45,7 +45,7 @@ const run = (...args) => spawnSync(process.execPath, [MAIN, ...args], { cwd, env
 it("runs each quick test once, and ends with the failures and the counts", () => {
   const { status, stdout } = run();
   const end = stdout.slice(stdout.indexOf("These tests failed:"));
-  assert.match(end, /- test\/api\/bad\.test\.ts: breaks\n {4}on purpose\n {4}at .*bad\.test\.ts:3:/);
+  assert.match(end, /- test\/api\/bad\.test\.ts: row > breaks\n {4}on purpose\n {4}at .*bad\.test\.ts:3:/);
   assert.match(end, /- test\/api\/crash\.test\.ts[^]* {4}last words\n/);
   assert.match(end, /- test\/plan: simulated\n/);
   assert.match(end, /- test\/wire\/a\.test\.ts.*\n {4}while loading/);
