@@ -7,13 +7,21 @@ import { scriptFile } from "../../../engine/sandbox/support.ts";
 import { loadswarmWith } from "../../../support/cli.ts";
 import { LOGIN } from "../../../support/servers/broker-process.ts";
 
-const IMPORTS = `import sql from "k6/x/sql"; import redis from "k6/x/redis"; import exec from "k6/execution";
-  import postgres from "k6/x/sql/driver/postgres"; import mysql from "k6/x/sql/driver/mysql"; import { sleep } from "k6";
+/** A script imports only the modules that it names, because each driver takes a second to compile. */
+const MODULES = {
+  sql: "k6/x/sql",
+  redis: "k6/x/redis",
+  postgres: "k6/x/sql/driver/postgres",
+  mysql: "k6/x/sql/driver/mysql",
+};
+const HEAD = `import exec from "k6/execution"; import { sleep } from "k6";
   const errorOf = (call) => { try { call(); } catch (error) { return error.message; } };`;
 
 /** A log line of the script may be `result JSON`. The time zone is one whose offset is not in whole hours. */
 export async function run(source, flags = [], expectedCode = 0) {
-  const file = scriptFile(IMPORTS + source, { "ca.pem": CERTIFICATE });
+  const named = Object.entries(MODULES).filter(([name]) => source.includes(name));
+  const imports = named.map(([name, path]) => `import ${name} from "${path}"; `).join("");
+  const file = scriptFile(imports + HEAD + source, { "ca.pem": CERTIFICATE });
   const env = { PATH: process.env["PATH"], TZ: "America/St_Johns" };
   const { code, stdout, stderr } = await loadswarmWith(env, "run", file, "--json", `${file}.json`, ...flags);
   const output = stdout + stderr;
