@@ -173,8 +173,9 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
   });
 
   it("breakpoint finds the rate at which the queried CPU passes one core", async () => {
+    // From 40, the search would halve its range at 50.6, where noise decides and contradicting steps end it early.
     const args = [
-      ["breakpoint", url, "--rate", "40", "--max-rate", "64", "--step-duration", "2s", "--warm-up", "2s"],
+      ["breakpoint", url, "--rate", "42", "--max-rate", "64", "--step-duration", "2s", "--warm-up", "2s"],
       ["--recovery", "1ms", "--prometheus", prometheus.url, "--query", `cpu=${CPU}`],
       ["--threshold", "target_cpu=avg<1", "--json"],
     ];
