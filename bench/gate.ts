@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../node/core/summary-type.ts";
+import { freePort } from "../test/support/free-port.ts";
 import { installedCommand } from "./installed.ts";
 import { readOptions, sized } from "./options.ts";
 
@@ -58,9 +59,7 @@ export async function run(args: string[]): Promise<boolean> {
   using agents = new DisposableStack();
   const apis: string[] = [];
   while (apis.length < AT_ONCE) {
-    const probe = createServer();
-    const api = `127.0.0.1:${await portOf(probe)}`;
-    await probe[Symbol.asyncDispose]();
+    const api = `127.0.0.1:${await freePort()}`;
     const place = ["--api", api, "--listen", "127.0.0.1:0", "--state-dir", `state-${apis.length}`];
     await untilReady(agents.use(start("agent", "--workers", "1", ...place)), api);
     apis.push(api);
