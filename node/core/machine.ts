@@ -179,7 +179,7 @@ export class SwarmMachine {
     const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - pausedMs;
-    if (localMs - dueMs > STALL_MS) this.#noteStall(this.#nowMs - (localMs - dueMs));
+    if (localMs - dueMs >= WINDOW_MS) this.#noteStall(localMs - dueMs);
     if (this.#membership.agreement.view.size > 1 || this.#out.links.size > 0)
       this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
@@ -582,9 +582,10 @@ export class SwarmMachine {
     this.#scheduleWake(localMs);
   }
 
-  #noteStall(fromMs: number): void {
-    this.#results.noteStall(fromMs, this.#nowMs);
-    this.#problems.notePause(fromMs, this.#nowMs);
+  #noteStall(lateMs: number): void {
+    const dueMs = this.#nowMs - lateMs;
+    if (lateMs > STALL_MS) this.#results.noteStall(dueMs, this.#nowMs);
+    this.#problems.noteStall(dueMs, this.#nowMs);
   }
 
   #noteLease(localMs: number): void {

@@ -2,7 +2,7 @@
 // could: they cannot tell the two apart, and the record of a member that has joined again does not show its absence.
 
 import { PER_SECOND } from "../../metrics/series/per-second.ts";
-import { LEASE_WINDOWS, WINDOW_MS } from "../limits.ts";
+import { LEASE_WINDOWS, STALL_MS, WINDOW_MS } from "../limits.ts";
 
 /** A report takes the problems once a second, so only the latest are needed. */
 const MAX_KEPT = 20;
@@ -20,11 +20,22 @@ export interface Problem {
 export class OwnProblems {
   readonly all: Problem[] = [];
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The latest stalls that followed each other closely. `sumMs` is the part of that time which is known to be lost. */
+  #stalls = { fromMs: 0, untilMs: Number.NEGATIVE_INFINITY, sumMs: 0 };
   /** An agent that waits for its first lease has lost none. */
   #hasHadLease = false;
   #withoutLease: Problem | null = null;
 
-  notePause(fromMs: number, untilMs: number): void {
+  /**
+   * A stall shows only from `dueMs`, when the agent's timer was due, which is up to a window after it began. Stalls with
+   * no more than that between them are therefore taken as one pause, as under a CPU limit that is far too low.
+   */
+  noteStall(dueMs: number, untilMs: number): void {
+    // Swarm time can go back when the agent joins another swarm.
+    const isNext = Math.abs(dueMs - this.#stalls.untilMs) <= WINDOW_MS;
+    const { fromMs, sumMs } = isNext ? this.#stalls : { fromMs: dueMs, sumMs: 0 };
+    this.#stalls = { fromMs, untilMs, sumMs: sumMs + untilMs - dueMs };
+    if (this.#stalls.sumMs <= STALL_MS) return;
     this.#add({ metric: PER_SECOND.paused, fromMs, untilMs });
     this.#pausedUntilMs = untilMs;
   }
