@@ -8,6 +8,7 @@ import { AgentProcesses } from "../../support/agents.ts";
 
 export class Swarm {
   readonly #processes = new AgentProcesses();
+  readonly #apiUrls: string[] = [];
   #publishing = Promise.resolve();
   /** This is the API of one of the agents. */
   apiUrl = "";
@@ -20,6 +21,7 @@ export class Swarm {
         await this.#processes.start({ env: process.env, name, join: agents.map(({ listen }) => listen), flags }),
       );
     for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
+    this.#apiUrls.push(...agents.map(({ apiUrl }) => apiUrl));
     this.apiUrl = agents[1].apiUrl;
   }
 
@@ -32,12 +34,14 @@ export class Swarm {
 
   /** On a busy machine the agents may lose sight of each other for a moment, and then publish nothing. */
   async #post(body: string): Promise<string> {
+    const seen = [];
     for (let attempt = 1; ; attempt++) {
       const headers = { "content-type": "application/json" };
       const response = await fetch(`${this.apiUrl}/api/v1/runs`, { method: "POST", headers, body });
       const reply = await response.json();
       if (response.ok) return reply.run;
-      assert.ok(reply.code === "UNREACHABLE" && attempt < 5, JSON.stringify(reply));
+      seen.push(`${new Date().toISOString()} ${(await Promise.all(this.#apiUrls.map(membersAt))).join(" | ")}`);
+      assert.ok(reply.code === "UNREACHABLE" && attempt < 5, [reply.error, ...seen].join("\n"));
       await sleep(1000);
     }
   }
@@ -70,6 +74,17 @@ export class Swarm {
 
   end(): Promise<void> {
     return this.#processes.end();
+  }
+}
+
+/** Returns what an agent says about its swarm, which tells an agent that has stalled from one that has lost its links. */
+async function membersAt(apiUrl: string): Promise<string> {
+  try {
+    const response = await fetch(`${apiUrl}/api/v1/members`, { signal: AbortSignal.timeout(500) });
+    const { members, quorum } = await response.json();
+    return `quorum ${quorum}: ${members.map(({ name, state }) => `${name} ${state}`).join(", ")}`;
+  } catch (error) {
+    return error.message;
   }
 }
 
