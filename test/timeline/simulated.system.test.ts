@@ -30,15 +30,16 @@ it("a swarm that has lost its majority names both the lost agents and the missin
   assert.doesNotMatch(outcome.reasons[0], /unexplained/);
 });
 
-it("an agent that is paused again and again is named from its first pause, wherever that falls between its timers", () => {
-  for (let tenths = 0; tenths < 10; tenths++) {
-    const atS = 20 + tenths / 10;
-    const causes = Array.from({ length: 6 }, (_, i) => ({ what: "paused", agent: 0, atS: atS + 1.21 * i, forS: 1.2 }));
-    const run = { ...STEADY, isOpen: false, causes };
-    const [summary] = simulate(run);
-    assert.deepEqual(faultsOf([{ ...causes[0], forS: 7.25 }], summary), [], described(run, summary));
-  }
-});
+for (const gapS of [0.01, 0.4])
+  it(`an agent that runs for only ${gapS} s between pauses is named from the first, wherever that falls`, () => {
+    for (let tenths = 0; tenths < 10; tenths++) {
+      const first = { what: "paused", agent: 0, atS: 20 + tenths / 10, forS: 1.2 };
+      const causes = Array.from({ length: 6 }, (_, i) => ({ ...first, atS: first.atS + (first.forS + gapS) * i }));
+      const run = { ...STEADY, isOpen: false, causes };
+      const [summary] = simulate(run);
+      assert.deepEqual(faultsOf([causes[0]], summary), [], described(run, summary));
+    }
+  });
 
 it("a target that flaps for four hours gives a bounded timeline, which every agent reports alike", () => {
   const causes = Array.from({ length: 240 }, (_, i) => ({ what: "502", atS: 60 * i + 20, forS: i === 200 ? 35 : 15 }));

@@ -128,3 +128,14 @@ it("a window that has too few samples is doubled, so a slow target aborts a run 
   const [summary] = simulate(run, SECONDS);
   assert.deepEqual([summary.state, summary.thresholds[0].windowSeconds > 3], ["aborted", true]);
 });
+
+it("agents that are all paused again and again still abort their run", () => {
+  const errors = { what: "502", atS: 15, forS: SECONDS };
+  const thresholds = { http_req_failed: [{ threshold: "rate<0.3", abortOnFail: true, window: "5s" }] };
+  const pausesOf = (agent) =>
+    Array.from({ length: 50 }, (_, i) => ({ what: "paused", agent, atS: 5 + 1.05 * i, forS: 0.95 }));
+  const run = { ...draw(1), agents: 3, isOpen: false, causes: [errors, ...[0, 1, 2].flatMap(pausesOf)], thresholds };
+  const [summary] = simulate(run, SECONDS);
+  const endS = Math.max(...run.log.map(({ sentS }) => sentS));
+  assert.deepEqual([summary.state, endS > errors.atS, endS < errors.atS + 10], ["aborted", true, true], `${endS} s`);
+});

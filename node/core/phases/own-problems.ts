@@ -8,6 +8,8 @@ import { LEASE_WINDOWS, STALL_MS, WINDOW_MS } from "../limits.ts";
 const MAX_KEPT = 20;
 /** After a pause, an agent may need this long to be admitted again. That time belongs to the pause. */
 const REJOIN_MS = 5000;
+/** This covers a window in which the agent ran, and one in which its next stall had not yet shown. */
+const MAX_STALL_GAP_MS = 2 * WINDOW_MS;
 
 export interface Problem {
   /** One of `PER_SECOND`. */
@@ -20,24 +22,28 @@ export interface Problem {
 export class OwnProblems {
   readonly all: Problem[] = [];
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** The latest stalls that followed each other closely. `sumMs` is the part of that time which is known to be lost. */
-  #stalls = { fromMs: 0, untilMs: Number.NEGATIVE_INFINITY, sumMs: 0 };
+  /** The latest stalls that followed each other closely. Their time after `notedUntilMs` is not yet in `all`. */
+  #stalls = { notedUntilMs: 0, untilMs: Number.NEGATIVE_INFINITY, sumMs: 0 };
   /** An agent that waits for its first lease has lost none. */
   #hasHadLease = false;
   #withoutLease: Problem | null = null;
 
   /**
-   * A stall shows only from `dueMs`, when the agent's timer was due, which is up to a window after it began. Stalls with
-   * no more than that between them are therefore taken as one pause, as under a CPU limit that is far too low.
+   * A stall shows only from `dueMs`, when the agent's timer was due, which is up to a window after it began. Stalls that
+   * follow each other closely, as under a CPU limit that is far too low, therefore count together.
    */
   noteStall(dueMs: number, untilMs: number): void {
     // Swarm time can go back when the agent joins another swarm.
-    const isNext = Math.abs(dueMs - this.#stalls.untilMs) <= WINDOW_MS;
-    const { fromMs, sumMs } = isNext ? this.#stalls : { fromMs: dueMs, sumMs: 0 };
-    this.#stalls = { fromMs, untilMs, sumMs: sumMs + untilMs - dueMs };
-    if (this.#stalls.sumMs <= STALL_MS) return;
-    this.#add({ metric: PER_SECOND.paused, fromMs, untilMs });
-    this.#pausedUntilMs = untilMs;
+    const isNext = Math.abs(dueMs - this.#stalls.untilMs) <= MAX_STALL_GAP_MS;
+    const before = isNext ? this.#stalls : { notedUntilMs: dueMs, sumMs: 0 };
+    const sumMs = before.sumMs + untilMs - dueMs;
+    const isPause = sumMs > STALL_MS;
+    this.#stalls = { notedUntilMs: isPause ? untilMs : before.notedUntilMs, untilMs, sumMs };
+    if (!isPause) return;
+    // Each stall is a problem of its own, because one long problem would be an absence, which empties a threshold's window.
+    if (isNext) this.#add({ metric: PER_SECOND.paused, fromMs: before.notedUntilMs, untilMs: dueMs });
+    this.#add({ metric: PER_SECOND.paused, fromMs: dueMs, untilMs });
+    if (untilMs - dueMs > STALL_MS) this.#pausedUntilMs = untilMs;
   }
 
   noteIdle(): void {
