@@ -90,7 +90,7 @@ export interface Point {
   readonly bottleneck: number;
   /**
    * `vuMs` is the time for which the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
-   * `missedVuMs` is the time lost to a missing quorum, a lack of capacity or a refused target. Each is absent if 0.
+   * `missedVuMs` is the time lost to a missing quorum, a pause, a lack of capacity or a refused target. Each is absent if 0.
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;

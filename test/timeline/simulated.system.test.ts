@@ -41,6 +41,17 @@ for (const gapS of [0.01, 0.4])
     }
   });
 
+it("a lone agent loses the VU time of its pause, but none while only its main thread stalls", () => {
+  const lone = (what) => ({ ...STEADY, agents: 1, isOpen: false, causes: [{ what, agent: 0, atS: 20.3, forS: 7 }] });
+  const run = lone("paused");
+  const [paused] = simulate(run);
+  const lostS = paused.vuTime.lostSeconds / run.size;
+  assert.deepEqual([paused.outcome.exitCode, lostS >= 5, lostS <= 7], [111, true, true], `${lostS} s`);
+  assert.deepEqual(faultsOf(run.causes, paused), [], described(run, paused));
+  const [stalled] = simulate(lone("main thread stalled"));
+  assert.deepEqual([stalled.outcome.exitCode, stalled.vuTime.lostSeconds, stalled.timeline.length], [0, 0, 1]);
+});
+
 it("a target that flaps for four hours gives a bounded timeline, which every agent reports alike", () => {
   const causes = Array.from({ length: 240 }, (_, i) => ({ what: "502", atS: 60 * i + 20, forS: i === 200 ? 35 : 15 }));
   const [summary, other] = simulate({ ...STEADY, agents: 2, size: 2, isLong: true, causes }, 14_400);

@@ -73,6 +73,7 @@ function plant(world, ids, cause) {
   if (["killed", "cut off", "paused", "short of CPU"].includes(cause.what)) cause.name = id;
   if (cause.what === "killed") world[cause.forS > 6.5 ? "crash" : "unplug"](id);
   if (cause.what === "paused") world.pause(id, 1000 * cause.forS);
+  if (cause.what === "main thread stalled") world.slow(id, [1000 * cause.forS, 1000 * cause.forS], 1);
   if (cause.what !== "cut off") return;
   const partition = world.partition({ parts: [1, 1], style: "silent", oneWay: false }, [
     [id],

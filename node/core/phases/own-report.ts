@@ -42,6 +42,8 @@ export class OwnReport {
   readonly #points = new Map<number, Point>();
   readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
   readonly #changed = new Set<number>();
+  /** The intervals throughout which this agent's main thread did not run. */
+  readonly #paused = new Set<number>();
   /** The latest slot of time that has been counted for each kind of problem. */
   readonly #countedSlots = new Map<string, number>();
   /** The utilisation of the busiest load thread in the previous report. */
@@ -78,11 +80,25 @@ export class OwnReport {
     const [{ percent = 0, verdict = 0 } = {}] = totals.loads ?? [];
     const metric = percent > 100 * BOTTLENECK_UTILIZATION ? PER_SECOND.busy : PER_SECOND.behind;
     const isBusy = verdict > 0 && percent > 100 * STRAINED_UTILIZATION;
-    for (const problem of problems) this.#count(run, problem);
+    for (const problem of problems) {
+      this.#count(run, problem);
+      if (problem.metric === PER_SECOND.paused) this.#notePause(run, problem);
+    }
     // The load is that of the run's last whole second. The load before it shows how much of that second was busy too.
     const untilMs = atMs - ((atMs - (run.control.startAtMs ?? atMs)) % 1000);
     if (isBusy) this.#count(run, { metric, fromMs: untilMs - 1000 - 10 * this.#percent, untilMs });
     this.#percent = percent;
+  }
+
+  #notePause({ spec, control }: RunRecord, { fromMs, untilMs }: Problem): void {
+    if (control.startAtMs === null) return;
+    const widthMs = intervalMs(maxDurationMs(spec.plan));
+    const first = Math.max(0, Math.ceil((fromMs - control.startAtMs) / widthMs));
+    const end = Math.min(LAST_INTERVAL, Math.floor((untilMs - control.startAtMs) / widthMs));
+    for (let index = first; index < end; index++) {
+      if (!this.#paused.has(index)) this.#changed.add(index);
+      this.#paused.add(index);
+    }
   }
 
   /** A second counts if the problem covers its middle. */
@@ -162,7 +178,8 @@ export class OwnReport {
     const { atMs = spec.publishedAtMs, done = !isReady, totals = NO_TOTALS } = this.#latest ?? {};
     const points = [...this.#changed].flatMap((index) => {
       const point = this.#points.get(index);
-      return point === undefined ? [] : [{ ...point, ...this.#added.get(index) }];
+      if (point === undefined) return [];
+      return [{ ...(this.#paused.has(index) ? ofPause(point) : point), ...this.#added.get(index) }];
     });
     this.#changed.clear();
     const series = this.#series.length === 0 ? (totals.series ?? []) : union(totals.series ?? [], this.#series);
@@ -187,6 +204,16 @@ export class OwnReport {
       .flatMap(({ tags }) => tags.filter(({ name, value }) => name === "host" && value !== ""))
       .map(({ value }) => ({ member: this.#self, target: 0, host: value.slice(0, MAX_REASON_LENGTH) }));
   }
+}
+
+/**
+ * The engine counts VU time while it has a lease, and the lease of a lone agent outlasts any pause. A main thread can also
+ * stall while the load goes on, so the time is missed only if the engine did nothing either.
+ */
+function ofPause(point: Point): Point {
+  if (point.started + point.requests > 0) return point;
+  const { vuMs = 0, missedVuMs = 0, ...rest } = point;
+  return { ...rest, ...nonZero({ missedVuMs: vuMs + missedVuMs }) };
 }
 
 function intervalAt({ spec, control }: RunRecord, atMs: number): number {
