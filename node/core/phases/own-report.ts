@@ -42,7 +42,7 @@ export class OwnReport {
   readonly #points = new Map<number, Point>();
   readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
   readonly #changed = new Set<number>();
-  /** The intervals throughout which this agent's main thread did not run. */
+  /** The intervals that lie wholly within a pause of this agent. */
   readonly #paused = new Set<number>();
   /** The latest slot of time that has been counted for each kind of problem. */
   readonly #countedSlots = new Map<string, number>();

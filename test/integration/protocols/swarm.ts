@@ -41,7 +41,7 @@ export class Swarm {
       const reply = await response.json();
       if (response.ok) return reply.run;
       seen.push(`${new Date().toISOString()} ${(await Promise.all(this.#apiUrls.map(membersAt))).join(" | ")}`);
-      assert.ok(reply.code === "UNREACHABLE" && attempt < 5, [reply.error, ...seen].join("\n"));
+      assert.ok(reply.code === "UNREACHABLE" && attempt < 5, [JSON.stringify(reply), ...seen].join("\n"));
       await sleep(1000);
     }
   }
