@@ -23,8 +23,9 @@ const OPENED = [
 /**
  * This shell script compiles the Java adapter if needed, and then starts Java. It uses a temporary folder if the cache
  * is read-only. Classes are moved into place last, because several agents may compile at once. `$allow` enables the
- * security manager that enforces --allow-target. Java 18 to 23 need that flag, but Java 24 rejects it. The adapter must
- * come first on the class path, because it also enforces that list by replacing code of JMeter's jars.
+ * security manager that enforces --allow-target. Java 18 to 23 need that flag. Later versions reject it, and get one that
+ * keeps them from warning about JMeter's use of `Unsafe` in each agent's log. The adapter must come first on the class
+ * path, because it also enforces the allow-list by replacing code of JMeter's jars.
  */
 const START = `java=$1 classes=$2 path=$3 sources=$4; shift 4
 if [ ! -d "$classes" ]; then
@@ -37,8 +38,9 @@ if [ ! -d "$classes" ]; then
     { rm -r "$new"; echo "the adapter does not compile here, and needs JMeter 5.6 and Java 17 or later" >&2; exit 1; }
   [ -d "$classes" ] && rm -r "$new" || mv "$new" "$classes"
 fi
-allow=-Djava.security.manager=allow
-"$java" $allow --version >/dev/null 2>&1 || allow=
+for allow in -Djava.security.manager=allow --sun-misc-unsafe-memory-access=allow ""; do
+  "$java" $allow --version >/dev/null 2>&1 && break
+done
 exec "$java" $allow -cp "$classes:$path" "$@"`;
 
 export interface JavaOptions {

@@ -1,7 +1,7 @@
 // Applies the agent's allow-list. It guards against mistakes only, because native code can bypass it.
 //
 // Every socket and channel asks the security manager before it connects or sends a datagram. Java 24 has no security
-// manager, which leaves only the proxy selector. Sockets and URLs ask the selector, but channels do not.
+// manager, which leaves the proxy selector and the response cache. Sockets and URLs ask those, but channels do not.
 
 package loadswarm;
 
@@ -86,6 +86,23 @@ public final class Guard extends ProxySelector {
     public void checkPackageAccess(String name) {}
   }
 
+  /**
+   * Java's HTTP client asks no selector if it is given a proxy. It does ask the response cache before each request and each
+   * redirect, so a cache that stores nothing can check the target where there is no security manager.
+   */
+  private static final class ProxiedRequests extends ResponseCache {
+    @Override
+    public CacheResponse get(URI uri, String method, Map<String, List<String>> headers) {
+      if (hasOwnProxy()) checkProxied(hostOf(uri));
+      return null;
+    }
+
+    @Override
+    public CacheRequest put(URI uri, URLConnection connection) {
+      return null;
+    }
+  }
+
   static void install(JsonNode policy) throws UnknownHostException {
     installed = new Guard();
     for (JsonNode entry : policy.get("forbidden")) installed.forbidden.add(networkOf(entry.asText()));
@@ -110,6 +127,7 @@ public final class Guard extends ProxySelector {
         System.getProperties().putIfAbsent("sun.net.inetaddr.ttl", "30");
       install.invoke(null, installed.new Connections());
     } catch (ReflectiveOperationException | UnsupportedOperationException removed) {
+      ResponseCache.setDefault(new ProxiedRequests());
       System.out.println("WARN On this Java, the allow-list does not cover clients that use NIO, and a file that the "
           + "agents lack goes unnoticed. Use Java 17 or 21.");
     }
@@ -125,10 +143,13 @@ public final class Guard extends ProxySelector {
   @Override
   public List<Proxy> select(URI uri) {
     List<Proxy> proxies = usual.select(uri);
-    // `getHost` returns null for a host name with an underscore, so fall back to the authority.
-    check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""),
-        () -> proxies.stream().anyMatch(proxy -> proxy.type() != Proxy.Type.DIRECT));
+    check(hostOf(uri), () -> proxies.stream().anyMatch(proxy -> proxy.type() != Proxy.Type.DIRECT));
     return proxies;
+  }
+
+  /** `getHost` returns null for a host name with an underscore, so this falls back to the authority. */
+  private static String hostOf(URI uri) {
+    return uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", "");
   }
 
   @Override

@@ -152,7 +152,9 @@ final class User {
   synchronized Optional<List<Object>> waiting(double nowMs) {
     if (!isSampling || isCutOff || nowMs - sampleStartMs < MIN_AGE_MS) return Optional.empty();
     long beforeNs = cpuNs;
-    cpuNs = isHttp ? ManagementFactory.getThreadMXBean().getThreadCpuTime(thread.getId()) : 0;
+    @SuppressWarnings("deprecation") // Java 17 has no `threadId`.
+    long id = thread.getId();
+    cpuNs = isHttp ? ManagementFactory.getThreadMXBean().getThreadCpuTime(id) : 0;
     if (beforeNs > 0 && cpuNs != beforeNs) movedMs = nowMs;
     return Optional.of(List.of(Results.clipped(samplerName), nowMs - movedMs));
   }
