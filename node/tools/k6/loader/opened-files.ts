@@ -47,8 +47,7 @@ export class OpenedFiles {
   }
 
   #read(path: string, given: string): Uint8Array {
-    const inside = this.#isConfined ? relative(realpathSync(this.#folder), realpathSync(path)) : "";
-    if (inside.split(sep)[0] === ".." || isAbsolute(inside)) {
+    if (this.#isConfined && isOutside(this.#folder, path)) {
       const hint = "A script that an agent publishes may open only files in its own folder.";
       throw new LoadswarmError("PLAN_UNREADABLE", `the script may not open ${given}`, hint);
     }
@@ -64,5 +63,16 @@ export class OpenedFiles {
     }
     this.#sizeBytes += bytes.byteLength;
     return bytes;
+  }
+}
+
+function isOutside(folder: string, path: string): boolean {
+  try {
+    const inside = relative(realpathSync(folder), realpathSync(path));
+    return inside.split(sep)[0] === ".." || isAbsolute(inside);
+  } catch (error) {
+    // An upload is read under Node's permission model, in which later versions do not even resolve a path outside it.
+    if ((error as NodeJS.ErrnoException).code === "ERR_ACCESS_DENIED") return true;
+    throw error;
   }
 }
