@@ -273,7 +273,7 @@ function dialsFirst(one: string, other: string): boolean {
  * Matches the kernel's error for a closed port, and the Noise error for an unexpected peer (libp2p keeps only its
  * message).
  */
-const GONE = /ECONNREFUSED|does not match expected remote identity key/;
+const GONE = /ECONNREFUSED|does not match expected remote peer id/;
 
 /** Returns true if the member's process is gone: each of its addresses is either closed or used by a different peer. */
 export function wasRefused(cause: unknown): boolean {

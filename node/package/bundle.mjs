@@ -101,19 +101,17 @@ function relocated(file) {
     if (!ENTRY_POINTS.includes(entryPoint)) throw new Error(`${entryPoint} is missing from ENTRY_POINTS`);
     return `new URL("./${bundleOf(entryPoint)}", bundledUrl)`;
   };
-  return (
-    readFileSync(file, "utf8")
-      // Remove `createRequire`, because esbuild bundles only calls of the global `require`.
-      .replace("const require = createRequire(import.meta.url);", "")
-      .replaceAll("createRequire(import.meta.url)(", "require(")
-      .replaceAll(/new URL\("([^"]+\.(?:ts|mjs))", import\.meta\.url\)/g, toBundle)
-      .replaceAll("import.meta.url", `bundledSourceUrl(${name})`)
-      .replaceAll("import.meta.dirname", `bundledSourceFolder(${name})`)
-      .replaceAll("import.meta.resolve(", "bundledResolve(")
-      .replaceAll("import.meta.main", "false")
-      .replaceAll("import.meta.filename", "bundledStub")
-      .replaceAll("import(moduleUrl)", "bundledImport(moduleUrl)")
-  );
+  return readFileSync(file, "utf8")
+    // Remove `createRequire`, because esbuild bundles only calls of the global `require`.
+    .replace("const require = createRequire(import.meta.url);", "")
+    .replaceAll("createRequire(import.meta.url)(", "require(")
+    .replaceAll(/new URL\("([^"]+\.(?:ts|mjs))", import\.meta\.url\)/g, toBundle)
+    .replaceAll("import.meta.url", `bundledSourceUrl(${name})`)
+    .replaceAll("import.meta.dirname", `bundledSourceFolder(${name})`)
+    .replaceAll("import.meta.resolve(", "bundledResolve(")
+    .replaceAll("import.meta.main", "false")
+    .replaceAll("import.meta.filename", "bundledStub")
+    .replaceAll("import(moduleUrl)", "bundledImport(moduleUrl)");
 }
 
 /**

@@ -8,7 +8,10 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createOnce } from "../common/cache.mjs";
 
-/** The Node version to fetch. A test keeps it equal to the version that the project is developed with. */
+/**
+ * The Node version to fetch, which npm must have for every platform below. A test keeps it equal to the version that the
+ * project is developed with.
+ */
 export const NODE_VERSION = "26.10.0";
 /**
  * The script sandbox needs `process.permission.drop`, which is known to work from this Node version on. It also relies

@@ -9,16 +9,14 @@ export function blocksOf(page: string) {
 /** Leaves out what differs between runs: ids, padding and measured numbers. A number that decides a result stays. */
 function shapeOf(line: string): string {
   const decisive = /exit code \d+|status \d+|< \d+|=> \d+|\d+ thresholds? held|\b(?:0|100)\.00%/;
-  return (
-    line
-      // All figures of the slower shop are about equally worse, so any of them may come first.
-      .replace(/^FAILED: .* is \S+ worse than/, "FAILED: FIGURE is worse than")
-      .replace(/\b(shop|loadswarm-test)-[\w-]+/g, "ID")
-      .replace(new RegExp(`(${decisive.source})|\\b\\d[\\d.]*(?:[mµ]?s)?`, "g"), (_, kept) => kept ?? "N")
-      .replace(/\.{3,}/g, "")
-      .replace(/\s+/g, " ")
-      .trim()
-  );
+  return line
+    // All figures of the slower shop are about equally worse, so any of them may come first.
+    .replace(/^FAILED: .* is \S+ worse than/, "FAILED: FIGURE is worse than")
+    .replace(/\b(shop|loadswarm-test)-[\w-]+/g, "ID")
+    .replace(new RegExp(`(${decisive.source})|\\b\\d[\\d.]*(?:[mµ]?s)?`, "g"), (_, kept) => kept ?? "N")
+    .replace(/\.{3,}/g, "")
+    .replace(/\s+/g, " ")
+    .trim();
 }
 
 /** Returns the shown lines that were not printed. An ellipsis stands for any text. */

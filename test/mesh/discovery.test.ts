@@ -75,7 +75,7 @@ describe("wasRefused", () => {
     ["another peer is at the address", wrongPeer, true],
     [
       "another peer is at the address, as libp2p reports it",
-      named("EncryptionFailedError", "Payload identity key a does not match expected remote identity key b"),
+      named("EncryptionFailedError", "Payload peer id a does not match expected remote peer id b"),
       true,
     ],
     ["every address is closed or has another peer", new AggregateError([refused, wrongPeer]), true],

@@ -66,11 +66,18 @@ const server = createServer((request, response) => {
 let target;
 const tarball = join(home, `loadswarm-${manifest.version}.tgz`);
 const repository = join(home, "repository.git");
+/** The oldest Node that may start the command, which then has to fetch the one that runs the program. */
+const oldNode = join(home, "old-node/node_modules/node/bin/node");
 
 before(async () => {
   await once(server.listen(0, "127.0.0.1"), "listening");
   target = `http://127.0.0.1:${server.address().port}`;
   await succeed("npm", ["pack", "--pack-destination", home], { cwd: ROOT });
+  const cwd = join(home, "old-node");
+  mkdirSync(cwd);
+  const ofOldNode = { dependencies: { node: "20.20.2" }, allowScripts: { node: true } };
+  writeFileSync(join(cwd, "package.json"), JSON.stringify(ofOldNode));
+  await succeed("npm", ["install"], { cwd });
   if (!IS_NIGHTLY) return;
   // npm clones a repository with all of its history, which takes longer than the installation. This one has one commit.
   await succeed("git", ["init", "--bare", "--initial-branch=main", repository]);
@@ -108,8 +115,8 @@ for (const [kind, source, flags] of [
     const command = join(prefix, "bin/loadswarm");
     before(() => succeed("npm", ["install", "-g", "--prefix", prefix, ...flags, source]));
 
-    it("takes at most 108 MB, and runs a URL", async () => {
-      assert.ok(sizeBytes(prefix) <= 108e6, `${sizeBytes(prefix)} bytes`);
+    it("takes at most 111 MB, and runs a URL", async () => {
+      assert.ok(sizeBytes(prefix) <= 111e6, `${sizeBytes(prefix)} bytes`);
       assert.equal((await succeed(command, ["--version"])).stdout, `${manifest.version}\n`);
       await succeed(command, ["run", `${target}/${kind}/url`, "-n", "7"]);
       assert.equal(hits.get(`/${kind}/url`), 7);
@@ -184,11 +191,14 @@ for (const [kind, source, flags] of [
       assert.ok(lastHitAtMs - killedAtMs < 10_000, `a request came ${lastHitAtMs - killedAtMs} ms after the kill`);
     });
 
-    it("says in one line what to install if it can get no suitable Node", async (t) => {
-      const node = (await succeed("node", ["-p", "process.execPath + ' ' + process.versions.node"])).stdout.split(" ");
-      if (Number.parseInt(node[1]) === 26) return t.skip("the system's Node is suitable");
+    it("fetches its own Node if an older one starts it", async () => {
+      await succeed(oldNode, [command, "run", `${target}/old-node`, "-n", "2"]);
+      assert.equal(hits.get("/old-node"), 2);
+    });
+
+    it("says in one line what to install if it can get no suitable Node", async () => {
       const bare = { PATH: home, XDG_CACHE_HOME: join(home, "empty") };
-      const { code, stderr } = await execute(node[0], [command, "--version"], { env: bare });
+      const { code, stderr } = await execute(oldNode, [command, "--version"], { env: bare });
       assert.equal(code, 1);
       assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26\.10 or a later 26\.x/);
     });
@@ -227,7 +237,7 @@ describe("an installation in a project", () => {
     writeFileSync(join(cwd, "test.ts"), program);
     const options = ["--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom", "--types", ""];
     await succeed(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), ...options, "test.ts"], { cwd });
-    const { stdout } = await succeed("node", ["test.js"], { cwd });
+    const { stdout } = await succeed(oldNode, ["test.js"], { cwd });
     assert.equal(stdout, `${JSON.stringify([3, 99, false, "scenarios", 112, "stopped"])}\n`);
     assert.equal(hits.get("/library/a"), 3);
   });
