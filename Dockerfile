@@ -45,7 +45,7 @@ CMD ["agent"]
 
 FROM base AS locust
 # The adapter replaces parts of Locust, so this is the version that .ci/run tests.
-ARG LOCUST="locust==2.48.0"
+ARG LOCUST="locust==2.49.0"
 USER 0:0
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-venv \
   && rm -rf /var/lib/apt/lists/* \

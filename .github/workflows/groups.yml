@@ -29,7 +29,7 @@ jobs:
     timeout-minutes: 45
     # The tests use Debian's packages. As root they make network namespaces, containers and memory cgroups.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host
     strategy:
       fail-fast: false
@@ -58,5 +58,5 @@ jobs:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
-        with: { node-version: 22 }
+        with: { node-version: 26 }
       - run: .ci/${{ inputs.suite }} ${{ matrix.group }}

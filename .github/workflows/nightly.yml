@@ -17,5 +17,5 @@ jobs:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
-        with: { node-version: 22, cache: npm }
+        with: { node-version: 26, cache: npm }
       - run: .ci/nightly benchmark

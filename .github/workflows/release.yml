@@ -33,7 +33,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
-        with: { node-version: 22 }
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v5
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4

@@ -15,7 +15,7 @@ jobs:
         # Some tests run the previous release, which they take from the history.
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
-        with: { node-version: 22, cache: npm }
+        with: { node-version: 26, cache: npm }
       - run: npm run check
       - run: npm test
       - run: npm run demo

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { findJava } from "../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { group, http, jmx } from "../../test/support/jmx.ts";
 import { installedCommand } from "../installed.ts";
 import { count, readOptions } from "../options.ts";
@@ -46,7 +47,12 @@ export async function run(args: string[]): Promise<void> {
     writeFileSync(join(cwd, "plan.jmx"), jmx(load));
     const runWith = (command: string[]) =>
       measured(target, [...command, "-n", "-t", "plan.jmx"], cwd, warmupSeconds, seconds);
-    const theirs = await runWith(["java", ...HEAP.split(" "), "-jar", join(HOME, "bin/ApacheJMeter.jar")]);
+    const theirs = await runWith([
+      findJava(process.env),
+      ...HEAP.split(" "),
+      "-jar",
+      join(HOME, "bin/ApacheJMeter.jar"),
+    ]);
     const ours = await runWith([...installedCommand(), "jmeter"]);
     for (const [tool, { rate, residentMB }] of Object.entries({ JMeter: theirs, loadswarm: ours }))
       console.log(`${tool}: ${rate.toFixed(0)} requests per CPU-second, ${residentMB.toFixed(0)} MB`);

@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { findJava } from "../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { JMETER } from "../../test/support/jmeter.ts";
 import { element, group, http, jmx } from "../../test/support/jmx.ts";
 import { LOCUST_2 } from "../../test/support/python.ts";
@@ -121,7 +122,7 @@ const jmeter: Tool = {
     const compute = computeMs === 0 ? "" : element("JSR223PostProcessor", "code", { scriptLanguage: "groovy", script });
     const first = http(url, "/").replace("<hashTree>", `<hashTree>${pause}${compute}`);
     writeFileSync(join(folder, "plan.jmx"), jmx(group({ threads: users, seconds }, first, http(url, "/"))));
-    return ["java", "-jar", JMETER_JAR, "-n", "-t", "plan.jmx", "-l", "results.csv"];
+    return [findJava(process.env), "-jar", JMETER_JAR, "-n", "-t", "plan.jmx", "-l", "results.csv"];
   },
   percentiles(folder) {
     const [, ...rows] = read(folder, "results.csv").trim().split("\n");

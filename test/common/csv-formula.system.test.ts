@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
@@ -40,7 +40,9 @@ for (const [version, { python, skip }] of Object.entries({ 1: LOCUST_1, 2: LOCUS
 
 it("a row of JMeter's results follows the rule", { skip: JMETER.skip }, () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-csv-"));
-  const file = join(folder.path, "CsvFormula.java");
+  // Java runs a source file only from the folder of its package.
+  mkdirSync(join(folder.path, "loadswarm"));
+  const file = join(folder.path, "loadswarm", "CsvFormula.java");
   const main = `public static void main(String[] none) throws IOException {
     new CsvFormula(new PrintWriter(new OutputStreamWriter(System.out, "UTF-8"), true), ",").println(new String(System.in.readAllBytes(), "UTF-8"));
   }}`;

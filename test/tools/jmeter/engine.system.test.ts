@@ -15,7 +15,7 @@ import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { monotonicMs } from "../../../node/timing/clock.ts";
 import { startTarget } from "../../engine/support.ts";
-import { JMETER } from "../../support/jmeter.ts";
+import { JAVA_HOMES, JMETER } from "../../support/jmeter.ts";
 import { element, group, http, jmx, script, timer } from "../../support/jmx.ts";
 import { itNightly } from "../../support/nightly.ts";
 import { until } from "../../support/until.ts";
@@ -77,7 +77,10 @@ function planOf(target: string, proxy: string) {
   return { plan, inputs: { files: { "plan.jmx": text }, secrets: {}, setupData: null } };
 }
 
-describe("a JVM", { skip: JMETER.skip }, () => {
+// Java 24 has no security manager, so the allow-list works in another way from there on.
+for (const home of JAVA_HOMES) describe(`a JVM from ${home || "the PATH"}`, { skip: JMETER.skip }, () => testJvm(home));
+
+function testJvm(javaHome: string): void {
   const resources = new AsyncDisposableStack();
   const aborts = [];
   let target, proxy, engine, latest;
@@ -98,6 +101,7 @@ describe("a JVM", { skip: JMETER.skip }, () => {
     // With a hosts file, Java asks no DNS server.
     const hosts = join(resources.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-test-"))).path, "hosts");
     writeFileSync(hosts, `127.0.0.1 localhost ${hostname()}\n`);
+    process.env.JAVA_HOME = javaHome;
     process.env.JVM_ARGS = `-XX:TieredStopAtLevel=1 -Djdk.net.hosts.file=${hosts}`;
     const { plan, inputs } = planOf(target.url, proxy.url);
     engine = new LoadEngine({
@@ -177,7 +181,7 @@ describe("a JVM", { skip: JMETER.skip }, () => {
       assert.deepEqual(aborts, []);
     },
   );
-});
+}
 
 it("an agent refuses a plan if it lacks a function, or a jar that another agent has", JMETER, async (t) => {
   const text = Buffer.from(jmx(group({ loops: 1 }, http("http://127.0.0.1:1", "/${__badge(1)}"))));

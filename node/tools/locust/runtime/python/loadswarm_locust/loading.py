@@ -126,7 +126,8 @@ def _import_files(paths: list[str]) -> list[ModuleType]:
         folder, name = os.path.split(os.path.splitext(path)[0])
         name = "locustfile" if name == "locust" else name
         loader = importlib.machinery.SourceFileLoader(name, path)
-        spec = importlib.util.spec_from_file_location(name, path, loader=loader)
+        # The stubs ask for the method `load_module`, which Python 3.15 has removed.
+        spec = importlib.util.spec_from_file_location(name, path, loader=loader)  # type: ignore[arg-type,unused-ignore]
         assert spec is not None
         module = sys.modules[name] = importlib.util.module_from_spec(spec)
         sys.path.insert(0, folder)
