@@ -1,5 +1,5 @@
 # syntax=docker/dockerfile:1
-# docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=true -t loadswarm:0.10.0 .
+# docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=true -t loadswarm:0.11.0 .
 # With Python and Locust: add --target locust, and tag the image loadswarm-locust.
 # With Java and JMeter: add --target jmeter, and tag the image loadswarm-jmeter.
 # Without a Docker daemon: npm run -s image -- --out loadswarm.tar

@@ -34,7 +34,7 @@ spec:
             value: 7400,7480,7481
       containers:
         - name: agent
-          image: loadswarm:0.10.0
+          image: loadswarm:0.11.0
           imagePullPolicy: IfNotPresent
           args: [agent]
           envFrom:

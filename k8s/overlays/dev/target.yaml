@@ -24,7 +24,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: target
-          image: loadswarm:0.10.0
+          image: loadswarm:0.11.0
           imagePullPolicy: IfNotPresent
           args: [target, --listen, "0.0.0.0:8080"]
           env:
