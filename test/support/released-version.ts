@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "42ead517eee160c2db319efb9b3a6f54ebd5baaa";
+export const RELEASED_COMMIT = "ee3fc3339bcbdc85642b392e6d31b74096b3817e";
 /** These are the releases 0.1.0 to 0.8.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
