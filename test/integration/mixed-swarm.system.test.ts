@@ -11,9 +11,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { measure } from "../support/measure.ts";
-import { IS_NIGHTLY } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 
 const skipWithout = (commit?: string) =>
   process.env["CI"] === undefined && !hasReleasedCommit(commit) && "that release is not in this clone";
@@ -52,8 +51,6 @@ async function start(main, name, ...flags) {
   const { api, listen } = JSON.parse((await once(child.stdout, "data"))[0]);
   return Object.assign(agent, { apiUrl: api, listen });
 }
-
-const namesAt = async (agent) => (await call(agent, "/members")).json.members.map(({ name }) => name).sort();
 
 describe("a swarm with an agent of the last release", { skip: skipWithout() }, () => {
   const received = {};
@@ -111,24 +108,3 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
     assert.doesNotMatch(fresh.log + last.log, /refused|rejected/);
   });
 });
-
-// The agent that started later follows the other's swarm, so the older releases take turns in starting first.
-for (const [i, commit] of OLDER_COMMITS.slice(IS_NIGHTLY ? 0 : -1).entries())
-  it(
-    `an agent of ${commit.slice(0, 8)} is refused, and both sides log how to upgrade`,
-    { skip: skipWithout(commit) },
-    async () => {
-      const mains = { fresh: MAIN, elder: checkOutRelease(join(folder, commit), commit) };
-      const [first, second] = i % 2 === 0 ? ["fresh", "elder"] : ["elder", "fresh"];
-      const agents = { [first]: await start(mains[first], first) };
-      agents[second] = await start(mains[second], second, "--join", agents[first].listen);
-      const advice = /too old.*upgrade it one minor version at a time/g;
-      await until("both have logged it", () => Object.values(agents).every(({ log }) => log.match(advice)));
-      // The next agent is admitted later than the old one would have been.
-      await start(MAIN, "next", "--join", agents.fresh.listen);
-      await untilMembers(agents.fresh.apiUrl, 2, 60_000);
-      assert.deepEqual(await namesAt(agents.fresh), ["fresh", "next"]);
-      for (const { log } of Object.values(agents)) assert.equal(log.match(advice).length, 1, log);
-      for (const child of children) child.kill("SIGKILL");
-    },
-  );

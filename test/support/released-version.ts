@@ -10,17 +10,6 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
 export const RELEASED_COMMIT = "ee3fc3339bcbdc85642b392e6d31b74096b3817e";
-/** These are the releases 0.1.0 to 0.8.0. Their agents are refused, but what they stored must still open. */
-export const OLDER_COMMITS = [
-  "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
-  "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0",
-  "a9b49108d735f667cdc7ae73dd88978433f7f60a",
-  "64de3280392774d38663b4f4091cf1d79f1a735c",
-  "dfca4f5c29c8997d4fe468f2f98e4845cd41a971",
-  "b485436c69eb230857f5e00daad8f92b46bb4d11",
-  "72293bb830a54ea04ae9eeadbad35c96e9b29cc2",
-  "1428e939762d49d781c9fead6fdb0bd0b79eb864",
-];
 const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
 
 /** Returns whether the released commit is in this clone, which it may not be in a shallow one. */

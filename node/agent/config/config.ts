@@ -310,7 +310,7 @@ export function checkAllowEntry(entry: string): void {
   );
 }
 
-function readSwarmKey(file: string): Uint8Array {
+export function readSwarmKey(file: string): Uint8Array {
   const keygenHint = "create one with `loadswarm keygen --out swarm.key`";
   if (!existsSync(file)) throw new LoadswarmError("KEY_MISSING", `there is no swarm key at ${file}`, keygenHint);
   const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";

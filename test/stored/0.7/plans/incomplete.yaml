@@ -1,0 +1,9 @@
+name: incomplete
+target: http://127.0.0.1:8080
+scenarios:
+  main:
+    executor: constant-arrival-rate
+    rate: 10/s
+    duration: 6s
+    maxVUs: 50
+    flow: [{ get: /, expect: { status: 200 } }]
