@@ -6,8 +6,8 @@
 
 ARG NODE=26-slim
 ARG DEBIAN=trixie-slim
-# An image such as python:3.11 gives the target locust that Python, and a compiler for packages without a wheel.
-ARG BASE=debian:${DEBIAN}
+# The target locust is built on this image. One such as python:3.11 also has a compiler for packages without a wheel.
+ARG BASE=python:3.15-slim-trixie
 # The Groovy of JMeter 5.6 fails on recent versions of Java.
 ARG JAVA=17-jdk
 
@@ -24,7 +24,7 @@ COPY . .
 RUN node k8s/image/assemble.ts /app
 
 # All images add the program last, so that a change to it rebuilds no other layer.
-FROM ${BASE} AS base
+FROM debian:${DEBIAN} AS base
 # Node links to libatomic, which the base image lacks.
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
   && groupadd --gid 65532 loadswarm \
@@ -43,13 +43,27 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=6 \
 ENTRYPOINT ["node", "/app/bundles/main.mjs"]
 CMD ["agent"]
 
-FROM base AS locust
+# A stage has only one parent, so this one repeats the stage base on Python's image. A test keeps the two equal.
+FROM ${BASE} AS python-base
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
+  && groupadd --gid 65532 loadswarm \
+  && useradd --uid 65532 --gid 65532 --home-dir /tmp --no-create-home --shell /usr/sbin/nologin loadswarm
+COPY --from=build /node /usr/local/bin/node
+COPY --from=build /src/k8s/image/loadswarm /usr/local/bin/loadswarm
+WORKDIR /app
+ENV NODE_COMPILE_CACHE=/app/.cache NODE_COMPILE_CACHE_PORTABLE=1 NODE_ENV=production MALLOC_MMAP_THRESHOLD_=32768
+USER 65532:65532
+EXPOSE 7400 7480 7481
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=6 \
+  CMD ["node", "-e", "fetch('http://'+(process.env.LOADSWARM_HEALTH||process.env.LOADSWARM_API||'127.0.0.1:7480').replace(/\\[([\\d.]+)\\]/,'$1')+'/livez').then(r=>process.exit(r.ok?0:1),()=>process.exit(1))"]
+ENTRYPOINT ["node", "/app/bundles/main.mjs"]
+CMD ["agent"]
+
+FROM python-base AS locust
 # The adapter replaces parts of Locust, so this is the version that .ci/run tests.
 ARG LOCUST="locust==2.49.0"
 USER 0:0
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-venv \
-  && rm -rf /var/lib/apt/lists/* \
-  && python3 -m venv /opt/locust && /opt/locust/bin/pip install --no-cache-dir "${LOCUST}"
+RUN python3 -m venv /opt/locust && /opt/locust/bin/pip install --no-cache-dir "${LOCUST}"
 # Compiled packages without a wheel cannot travel with a run. Add them with --build-arg REQUIREMENTS="$(cat requirements.txt)".
 ARG REQUIREMENTS=""
 RUN [ -z "${REQUIREMENTS}" ] || { printenv REQUIREMENTS >/tmp/requirements.txt \

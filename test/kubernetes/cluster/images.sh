@@ -19,13 +19,13 @@ mkdir "$work"
 trap 'rm -rf "$work"' EXIT
 export TMPDIR=$work
 
-node=node_modules/node/bin/node
-version=$($node -p 'require("./package.json").version')
-released=$($node -p 'require("./test/support/released-version.ts").RELEASED_COMMIT')
+version=$(node -p 'require("./package.json").version')
+released=$(node -p 'require("./test/support/released-version.ts").RELEASED_COMMIT')
 # The version of the last release may be that of this checkout too, so its image is tagged with its commit.
 released_image=loadswarm:${released:0:8}
 debian_base=debian:$(sed -n 's/^ARG DEBIAN=//p' Dockerfile)
 node_base=node:$(sed -n 's/^ARG NODE=//p' Dockerfile)
+python_base=$(sed -n 's/^ARG BASE=//p' Dockerfile)
 
 buildah=(buildah --root "$cache/store" --runroot "$cache/run" --storage-driver overlay)
 # An interrupted build leaves a container, which would keep its image from being pruned.
@@ -42,8 +42,8 @@ build() {
     --volume "${NODE_EXTRA_CA_CERTS:-/etc/ssl/certs/ca-certificates.crt}:/etc/authorities.pem:ro" "${@:3}" "$2"
 }
 
-# The tests pull nothing from a public registry. Debian's packages and this checkout's Node make up images that have the
-# names of the Dockerfile's base images.
+# The tests pull nothing from a public registry. Debian's packages, this machine's Node and conda-forge's Python make up
+# images that have the names of the Dockerfile's base images.
 if ! exists "$debian_base"; then
   mkdir "$work/debian"
   suite=${debian_base#debian:}
@@ -56,9 +56,9 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin PIP_CERT=/
 END
   build "$debian_base" "$work/debian"
 fi
-if ! exists "node:$($node --version)"; then
+if ! exists "node:$(node --version)"; then
   mkdir "$work/node"
-  cp $node "$work/node/node"
+  cp "$(node -p process.execPath)" "$work/node/node"
   cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." "$work/node/npm"
   cat >"$work/node/Dockerfile" <<END
 FROM $debian_base
@@ -67,7 +67,18 @@ RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 \
   && ln -s /opt/node/node /usr/local/bin/node && ln -s /opt/node/npm/bin/npm-cli.js /usr/local/bin/npm
 ENV NODE_EXTRA_CA_CERTS=/etc/authorities.pem npm_config_prefer_offline=true
 END
-  build "$node_base" "$work/node" --layers=false --tag "localhost/node:$($node --version)"
+  build "$node_base" "$work/node" --layers=false --tag "localhost/node:$(node --version)"
+fi
+if ! exists "$python_base"; then
+  python=${python_base#python:}
+  # micromamba can crash if another of its processes writes the same index, so they take turns.
+  flock "$(command -v micromamba)" micromamba create -q -y --override-channels -c conda-forge \
+    -p "$work/python/root" --relocate-prefix /opt/python "python=${python%%-*}"
+  # Each node of the cluster unpacks the image, so it gets nothing that only a compiler or a reader needs.
+  rm -rf "$work"/python/root/{conda-meta,include,man,share/{doc,man,terminfo},lib/*.a,x86_64-*}
+  printf 'FROM %s\nCOPY root /opt/python\nRUN ln -s /opt/python/bin/python3 /usr/local/bin\n' "$debian_base" \
+    >"$work/python/Dockerfile"
+  build "$python_base" "$work/python" --layers=false
 fi
 # The first process of every pod only holds its namespaces.
 if ! exists pause; then
