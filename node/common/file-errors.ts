@@ -16,6 +16,8 @@ export function fileReason(error: unknown, operation: "read" | "write"): string 
   const { code = "", syscall, path = "." } = (error ?? {}) as NodeJS.ErrnoException;
   if (code === "ENOENT" && syscall === "mkdir") return mkdirReason(path);
   if (code === "ENOENT") return operation === "read" ? "there is no such file" : "there is no such folder";
+  // Only the process that loads an upload reads a user's files under Node's permission model.
+  if (code === "ERR_ACCESS_DENIED" && operation === "read") return "it was not uploaded";
   if (code === "EACCES" || code === "EPERM") return `this user may not ${operation} it`;
   return REASONS[code] ?? (error instanceof Error ? error.message : String(error));
 }

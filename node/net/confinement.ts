@@ -3,7 +3,6 @@
 
 import dgram from "node:dgram";
 import dns, { type LookupAddress } from "node:dns";
-import { syncBuiltinESMExports } from "node:module";
 import { isIP, Socket, type SocketConnectOpts } from "node:net";
 import { getSystemErrorMap } from "node:util";
 import type { RequestError } from "../metrics/errors/outcome.ts";
@@ -39,7 +38,6 @@ export function confine(policy: GuardPolicy): void {
   // The allow-list cannot name a Unix socket, and no driver uses one.
   streamHandles({ path: true as never })["connect"] = () => EACCES;
   checkNameServers(allows);
-  syncBuiltinESMExports();
 }
 
 /** Wraps `method` to check the address argument at `position`. A `send` on a connected socket has no such argument. */

@@ -124,7 +124,7 @@ export function isIn(list: BlockList, address: string): boolean {
 }
 
 const systemResolve: Resolve = (hostname, done) => {
-  // Call through `dns`: in a sandbox confinement.ts replaces `lookup`, and a bundled named import would miss that.
+  // Call through `dns`: in a sandbox confinement.ts replaces `lookup`, and a named import would miss that.
   dns.lookup(hostname, { all: true, order: "verbatim" }, done);
 };
 

@@ -7,11 +7,10 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { startAgent } from "../../node/api/start.ts";
-import "../../node/tools/table.ts";
-import { configOf } from "../agent/support.ts";
-import { temporaryFolder } from "../support/cli.ts";
+import { withoutSettings } from "../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../support/agents.ts";
+import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
+import { installedPackage } from "../support/installed-package.ts";
 
 const PRIVATE = "kept0private";
 const folder = temporaryFolder();
@@ -22,20 +21,23 @@ const target = createServer(async (request, response) => {
   received.push(`${request.method} ${request.url} ${(await request.toArray()).join("")}`.trim());
   response.end();
 });
+const agents = new AgentProcesses();
+const own = (await installedPackage()).launcher;
 let url: string;
 let open, closed;
 
 before(async () => {
   writeFileSync(outside, PRIVATE);
   mkdirSync(uploads);
-  Object.assign(process.env, { TMPDIR: uploads, AGENT_VARIABLE: PRIVATE });
   await once(target.listen(0, "127.0.0.1"), "listening");
   url = `http://127.0.0.1:${target.address().port}`;
-  [open, closed] = await Promise.all([startAgent(configOf({ allowScripts: true })), startAgent(configOf())]);
+  const env = { ...withoutSettings(process.env), ...PRIVATE_FOLDERS, TMPDIR: uploads, AGENT_VARIABLE: PRIVATE };
+  const start = (name, ...flags) => agents.start({ env, name, join: [], flags: ["--workers", "1", ...flags] });
+  [open, closed] = await Promise.all([start("open", "--allow-scripts"), start("closed")]);
 });
 
 after(async () => {
-  await Promise.all([open.leave(), closed.leave()]);
+  await agents.killAll();
   target.close();
 });
 
@@ -110,11 +112,32 @@ describe("an upload", { concurrency: 4 }, () => {
   });
 
   const scriptOf = (init: string) => ({ "a.js": `${init}\nexport default () => {};` });
-  const own = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
+  const artilleryWith = (processor: string) => ({
+    "a.json": JSON.stringify({ config: { target: url, processor }, scenarios: [{ flow: [{ get: { url: "/" } }] }] }),
+  });
+  for (const [what, files, reason] of [
+    ["a module", () => scriptOf('import "./lib.js";'), /lib\.js/],
+    ["an opened file", () => scriptOf('open("users.csv");'), /users\.csv/],
+    ["a processor", () => artilleryWith("/nowhere/hooks.js"), /hooks\.js/],
+    ["a .proto file", () => ({ "a.yaml": planOf("{ get: / }", "protos: [/nowhere/shop.proto]") }), /shop\.proto/],
+    [
+      "a shared package",
+      () => ({ ...scriptOf(""), "package.json": '{"loadswarm":{"shared":["absent"]}}' }),
+      /"absent" in "shared", but that package is not installed/,
+    ],
+  ])
+    it(`names ${what} that it lacks`, async () => {
+      assert.match((await post("validate", files())).faults[0].message, reason);
+    });
+
   for (const [what, files, reason, options] of [
     ["an absolute path", () => ({ "a.yaml": planOf(`{ put: /, bodyFile: ${outside} }`) }), /not uploaded/],
     ["../", () => ({ "a.yaml": planOf("{ get: / }", "data: { t: { csv: ../../../outside.txt } }") }), /not uploaded/],
-    ["the program's files", () => ({ "a.yaml": planOf(`{ put: /, bodyFile: ${own} }`) }), /not uploaded/],
+    [
+      "the program's files",
+      () => ({ "a.yaml": planOf(`{ put: /, bodyFile: ${own} }`) }),
+      /launcher\.mjs.*not uploaded/,
+    ],
     ["env.NAME", () => ({ "a.yaml": planOf('{ get: "/{{ env.AGENT_VARIABLE }}" }') }), /AGENT_VARIABLE/],
     ["open()", () => scriptOf(`throw new Error(open("${outside}"));`), /may not open/],
     ["an import", () => scriptOf(`import "${outside}";`), /not uploaded/],

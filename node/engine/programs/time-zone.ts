@@ -3,8 +3,9 @@
 // Node and Java bring the rules of all zones. Python reads them from the system, and takes a zone that it does not find
 // for UTC without a word. So the rules of the user's zone travel with its name.
 
-import { existsSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { exists } from "../../common/exists.ts";
 import { orElse } from "../../common/or-else.ts";
 import { TIME_ZONE } from "../../plan/own-files.ts";
 import type { RunInputs } from "../resources.ts";
@@ -48,7 +49,7 @@ export function timeZoneVariables(files: RunInputs["files"], folder: string): Va
   const zone = timeZoneIn(files);
   if (zone === null) return {};
   const { name, rules } = zone;
-  if (rules.length === 0 || existsSync(join(ZONES, name))) return { TZ: name };
+  if (rules.length === 0 || exists(join(ZONES, name))) return { TZ: name };
   mkdirSync(dirname(join(folder, name)), { recursive: true });
   writeFileSync(join(folder, name), rules);
   return { TZ: name, TZDIR: folder };

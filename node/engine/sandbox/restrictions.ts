@@ -1,9 +1,10 @@
 // Defines how a sandbox process is started: what Node's permission model allows, and which variables it inherits.
 
-import { existsSync, mkdirSync, realpathSync } from "node:fs";
+import { mkdirSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { exists } from "../../common/exists.ts";
 import { trustVariables } from "../../net/system-trust.ts";
 import { mayHaveTimestamps } from "../../timing/kernel-timestamps.ts";
 
@@ -88,7 +89,7 @@ function canDropRights(): boolean {
 function packageFolders(): string[] {
   const linked = ancestorsOf(realpathSync(fileURLToPath(import.meta.resolve("parse5"))));
   const searched = ancestorsOf(SOURCES).map((folder) => join(folder, "node_modules"));
-  return [...searched.filter(existsSync), ...linked.filter((folder) => basename(folder) === "node_modules")];
+  return [...searched.filter(exists), ...linked.filter((folder) => basename(folder) === "node_modules")];
 }
 
 function ancestorsOf(path: string): string[] {

@@ -1,7 +1,8 @@
 // Reads the file, pipe or URL that a user gave as the test. Reading is lazy, and a pipe is read only once.
 
-import { type Stats, existsSync } from "node:fs";
+import { type Stats } from "node:fs";
 import { usageError } from "../../common/errors.ts";
+import { exists } from "../../common/exists.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
@@ -31,7 +32,7 @@ export class Input {
     this.name = name;
     this.shownName = maskUrl(name);
     this.url = urlOf(name);
-    if (WITHOUT_SCHEME.test(name) && !existsSync(name)) {
+    if (WITHOUT_SCHEME.test(name) && !exists(name)) {
       const message = `${this.shownName} is neither a file nor a URL`;
       throw usageError(message, "Put http:// or https:// before it.");
     }

@@ -1,10 +1,11 @@
 // Loads a plan with the files that it refers to, so that agents need nothing from the publisher's disk.
 
-import { existsSync, realpathSync } from "node:fs";
+import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
+import { exists } from "../../common/exists.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { EncodingError, decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
 import type { Installed } from "../../engine/programs/program.ts";
@@ -123,7 +124,7 @@ function withProtoFiles(document: string, { name: file, folder }: FileSource, fi
     files.push(path);
     return readText(path, MAX_FILE_BYTES, hint, `.proto file ${path}`, isOnlyInProtoComments);
   };
-  const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
+  const find = (path: string): string | null => (exists(path) ? realpathSync(path) : null);
   return withEmbeddedProtos(document, resolve(folder), { read, find });
 }
 

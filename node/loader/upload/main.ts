@@ -1,12 +1,12 @@
 // The program that an agent starts for each upload. It reads the form from stdin and writes the result to stdout.
 // Node's permission model keeps it inside its working directory and the program's own code.
 
-import fs, { writeFileSync } from "node:fs";
-import { syncBuiltinESMExports } from "node:module";
+import { writeFileSync } from "node:fs";
 import { join, relative, resolve, sep } from "node:path";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
 import type { LogLine } from "../../engine/resources.ts";
 import "../../tools/table.ts";
 import { programsIn } from "../../tools/flags.ts";
@@ -21,10 +21,8 @@ const FOLDER = process.cwd();
 // Node's permission model already blocks the network, but replace `fetch` to give the user a clearer error.
 globalThis.fetch = () => Promise.reject(new Error("an agent downloads nothing for an upload"));
 
-// Make `existsSync` return false instead of throwing for forbidden paths, which import searches may try.
-const { existsSync } = fs;
-fs.existsSync = (path) => process.permission.has("fs.read", resolve(String(path))) && existsSync(path);
-syncBuiltinESMExports();
+/** Node's permission model gives its errors these fields. */
+type Denial = Partial<Record<"code" | "permission" | "resource", string>>;
 
 async function loadUpload({ contentType, scriptRefusal, programs, zones, results }: UploadJob): Promise<LoadedUpload> {
   const { source, values } = await unpack(process.stdin, contentType);
@@ -33,17 +31,17 @@ async function loadUpload({ contentType, scriptRefusal, programs, zones, results
     if (level !== "debug" && logged.length < MAX_LOG_LINES) logged.push({ message: `${level.toUpperCase()} ${text}` });
   };
   const refusal = scriptRefusal === null ? null : `this agent takes no uploaded script: ${scriptRefusal}`;
-  const notUploaded = new LoadswarmError("PLAN_UNREADABLE", `${source} refers to a file that was not uploaded`, "");
   const options = { ...values, ...programsIn(programs), swarmZones: async () => zones };
-  const result = await load(source, options, { origin: "upload", scriptRefusal: refusal, onLog }).catch(
-    (error: NodeJS.ErrnoException) => Promise.reject(error.code === "ERR_ACCESS_DENIED" ? notUploaded : error),
-  );
+  const result = await load(source, options, { origin: "upload", scriptRefusal: refusal, onLog });
   const listed = (wanted: Diagnostic["severity"]): Diagnostic[] =>
     result.diagnostics.filter(({ severity }) => severity === wanted).map((each) => problemOf(each, source));
   const warnings = [...logged, ...listed("warning")];
   if (!result.ok) return { ok: false, faults: listed("error"), warnings };
   const { plan, basePath, document, blobs, files } = result;
-  if (!files.every((file) => isInside(relative(FOLDER, file)))) throw notUploaded;
+  // The permission model also lets this process read the program's own files.
+  const foreign = files.find((file) => !isInside(relative(FOLDER, file)));
+  if (foreign !== undefined)
+    throw new LoadswarmError("PLAN_UNREADABLE", `${source} refers to ${foreign}, which was not uploaded`, "");
   const valid = { ok: true, faults: [], warnings, description: descriptionText(null, describePlan(plan, basePath)) };
   if (results === null) return valid;
   for (const [sha256, bytes] of blobs) writeFileSync(join(results, sha256), bytes);
@@ -51,6 +49,11 @@ async function loadUpload({ contentType, scriptRefusal, programs, zones, results
 }
 
 function refused(error: unknown): LoadedUpload {
+  const { code, permission, resource } = error as Denial;
+  if (code === "ERR_ACCESS_DENIED" && permission === "FileSystemRead") {
+    const message = withoutFolder(`cannot read ${resource}: ${fileReason(error, "read")}`);
+    return { ok: false, faults: [{ message }], warnings: [] };
+  }
   if (!(error instanceof LoadswarmError)) throw error;
   return { ok: false, faults: [problemOf(error, "")], warnings: [] };
 }
@@ -69,15 +72,9 @@ function problemOf(diagnostic: Diagnostic, main: string): Diagnostic {
   };
 }
 
-/** Hides the agent's temporary folder, and rewords the error of Node's permission model. */
+/** Hides the agent's temporary folder. */
 function withoutFolder(text: string): string {
-  return text
-    .replaceAll(`file://${FOLDER}/`, "")
-    .replaceAll(FOLDER + sep, "")
-    .replace(
-      /Access to this API has been restricted\. Use --allow-fs-read to manage permissions\.?/g,
-      "it was not uploaded",
-    );
+  return text.replaceAll(`file://${FOLDER}/`, "").replaceAll(FOLDER + sep, "");
 }
 
 const result = await loadUpload(JSON.parse(process.argv[2]!)).catch(refused);

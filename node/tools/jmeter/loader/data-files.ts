@@ -1,8 +1,9 @@
 // Finds the data files, scripts and jars that a JMeter plan reads, so that they can be sent to the agents.
 
-import { existsSync, globSync, readdirSync, realpathSync } from "node:fs";
+import { globSync, readdirSync, realpathSync } from "node:fs";
 import { delimiter, dirname, extname, isAbsolute, join, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
+import { exists } from "../../../common/exists.ts";
 import { isInside } from "../../../common/folders.ts";
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { isFile } from "../../../loader/files/project-files.ts";
@@ -70,7 +71,7 @@ export function pathProperties({ values, system }: Properties, { plan, cwd }: Fo
       const isPath = !isAbsolute(value)
         ? files.length > 0
         : isOwn(value)
-          ? existsSync(extname(value) === "" ? value : dirname(value))
+          ? exists(extname(value) === "" ? value : dirname(value))
           : files.length > 0 && (flag === "-D" || extname(value) !== "");
       return isPath ? [{ flag, name, value, files }] : [];
     }),

@@ -1,9 +1,10 @@
 // Reads a locustfile, or a plan with the key `locust`.
 
-import { existsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { CodeSize } from "../../../common/code-limits.ts";
 import { LoadswarmError, usageError } from "../../../common/errors.ts";
+import { exists } from "../../../common/exists.ts";
 import { readBlob } from "../../../loader/files/blobs.ts";
 import type { Input } from "../../../loader/files/input.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
@@ -38,7 +39,7 @@ export const read: Reader = async (input, context) => {
   const files = [written.locust.file ?? basename(input.name)].flat().map((file) => resolve(folder, file));
   for (const file of files) {
     const named = isPlan ? file : input.name;
-    if (existsSync(file)) new CodeSize().add(named, statSync(file).size);
+    if (exists(file)) new CodeSize().add(named, statSync(file).size);
     readBlob(file, "Give the path of a locustfile.", undefined, named);
   }
   const host = options.target ?? written.locust.host ?? (written["target"] as string) ?? options["target-url"];

@@ -1,6 +1,6 @@
 // Bundles a processor (an Artillery file's JavaScript) with its imports: CommonJS, ES modules or TypeScript.
 
-import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -8,6 +8,7 @@ import { type BuildFailure, type BuildOptions, type OnLoadResult, type Plugin, t
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { exists } from "../../../../common/exists.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
 import {
   addonText,
@@ -66,7 +67,7 @@ const FORM_DATA_ENTRY = `
 /** Returns the file that Node would load for `path`, which may lack its extension. Returns null if there is none. */
 export function findProcessor(path: string): string | null {
   const candidates = [...(EXTENSIONS.includes(extname(path)) ? [""] : []), ...EXTENSIONS, `${sep}index.js`];
-  return candidates.map((end) => path + end).find(existsSync) ?? null;
+  return candidates.map((end) => path + end).find(exists) ?? null;
 }
 
 /**

@@ -1,8 +1,9 @@
 // Reads the key `loadswarm` of the files named package.json in a script's folder and above it.
 
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { exists } from "../../../../common/exists.ts";
 import { orElse } from "../../../../common/or-else.ts";
 import { packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -48,7 +49,7 @@ export function findManifest(
  */
 export function checkInstalled({ file, shared = [] }: Manifest, scriptFolder: string, files: readonly string[]): void {
   const isInstalled = (name: string): boolean =>
-    foldersFrom(scriptFolder).some((folder) => existsSync(join(folder, "node_modules", name))) ||
+    foldersFrom(scriptFolder).some((folder) => exists(join(folder, "node_modules", name))) ||
     files.some((each) => packageOf(each) === name);
   const missing = shared.find((name) => !isInstalled(name));
   if (missing === undefined) return;
