@@ -179,8 +179,6 @@ function podOf(job: Job, entries: readonly { path: string; key: string }[]): Fie
   const container = {
     name: "publish",
     image,
-    // Override the image's entry point, which in images of 0.9 works only in their own working directory.
-    command: ["loadswarm"],
     args: [
       "publish",
       ...args.map(unexpanded),

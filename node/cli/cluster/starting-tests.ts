@@ -11,7 +11,6 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { keyedId } from "../../core/runs/runs.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { warn } from "../warnings.ts";
 import { list, remove, untilGone } from "./namespace.ts";
 import { JOB_LABELS, type KubeObject } from "./objects.ts";
 import { swarmClient } from "./rollout.ts";
@@ -53,7 +52,7 @@ export async function cancelStartingTests(
     return [];
   };
   const [jobs, pods] = await Promise.all([
-    openJobs(kubectl, io).catch(failure("a test may be starting")),
+    openJobs(kubectl).catch(failure("a test may be starting")),
     list(kubectl, ["pods"], `--selector=${AGENT_LABEL}`),
   ]);
   // The pods show a swarm to a user who may not list Jobs.
@@ -75,7 +74,7 @@ export async function cancelStartingTests(
     const isPending = ({ metadata, spec }: KubeObject): boolean =>
       metadata.name === test.job && spec.activeDeadlineSeconds !== CANCELLED_SECONDS;
     await untilGone(kubectl, new AbortController().signal, async () => [
-      ...(jobs.some(isPending) ? await openJobs(kubectl, io) : []).filter(isPending),
+      ...(jobs.some(isPending) ? await openJobs(kubectl) : []).filter(isPending),
       ...(await list(kubectl, ["pods"], `--selector=${test.selector}`)).filter(canStart),
     ]);
     result.cancelled.push(test.job);
@@ -87,18 +86,11 @@ export async function cancelStartingTests(
 const agentsOf = ({ metadata }: KubeObject): string | null => metadata.labels?.[AGENT_LABEL] ?? null;
 const isStaying = ({ metadata }: KubeObject): boolean => metadata["deletionTimestamp"] === undefined;
 
-async function openJobs(kubectl: Kubectl, io: Io): Promise<KubeObject[]> {
+async function openJobs(kubectl: Kubectl): Promise<KubeObject[]> {
   const isOver = ({ status }: KubeObject): boolean =>
     status?.conditions?.some((each: { type: string }) => each.type === "Complete" || each.type === "Failed");
-  try {
-    const jobs = await list(kubectl, ["jobs.batch"], `--selector=${PART_OF}=${JOB_LABELS[PART_OF]}`);
-    return jobs.filter((job) => isStaying(job) && !isOver(job) && !job["spec"].suspend);
-  } catch (error) {
-    // The Role that earlier releases advised lacks this right, and its users must still be able to stop a run.
-    if (!(error instanceof LoadswarmError && error.code === "UNAUTHORIZED")) throw error;
-    warn(`a test that is only starting may be missed: ${error.message}`, io);
-    return [];
-  }
+  const jobs = await list(kubectl, ["jobs.batch"], `--selector=${PART_OF}=${JOB_LABELS[PART_OF]}`);
+  return jobs.filter((job) => isStaying(job) && !isOver(job) && !job["spec"].suspend);
 }
 
 function testOfSwarm(job: string, client: FailoverClient): Test {

@@ -82,10 +82,9 @@ function isShort(seconds: readonly [planned: number, missed: number][]): boolean
 }
 
 /** Returns the reasons that the timeline has no period for. */
-function whyAgentsAreSilent({ failures = [], unready = [], timeline }: Summary): string {
+function whyAgentsAreSilent({ failures = [], unready = [] }: Summary): string {
   const crash = failures.find(({ kind }) => kind === THREAD_CRASH || kind === PROCESS_CRASH);
   if (crash !== undefined) return `a load thread or process has crashed: ${onOneLine(crash.reason)}`;
   if (unready.length > 0) return `${listedAgentsText(unready)} did not get ready: ${onOneLine(unready[0]!.reason)}`;
-  if (timeline === undefined) return "the agents run an older release, which does not say why";
   return "not every agent sends or reports its share; see loadswarm status";
 }

@@ -192,7 +192,6 @@ it("every display gives the main reason while the load is below the plan, and no
     ],
     [running([0, 0], {}, { noQuorum: true }), "the agents cannot reach a majority"],
     [running([66, 66], {}, periods({ kind: "agent_lost", count: 2 })), "the share of 2 lost agents was not sent"],
-    [running([0, 0], {}, { timeline: undefined }), "the agents run an older release"],
     [running([0, 0], {}, { unready: [{ agent: "a", reason: "no secret" }] }), "1 agent did not get ready: no secret"],
     [running([0, 0], {}, {}, vus), "not every agent sends or reports its share"],
     [running([100, 100, 40], { late: 60 }), undefined],

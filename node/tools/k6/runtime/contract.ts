@@ -10,8 +10,6 @@ export interface Bundle {
   readonly map: string;
   /** The built-in modules that the script imports, such as `k6/http`. */
   readonly modules: readonly string[];
-  /** The compiler has rewritten the spreads (program/spreads.ts). Only the bundles of releases before 0.7 lack this. */
-  readonly listsSpreads?: boolean;
   /** Set if the script uses `fetch`, `loadswarm/script` or packages that need Node. `modules` has the packages' keys. */
   readonly packages?: PackageBundle;
   /** Set if the script has `packages`, and one of the user's own files names the global `process`. */

@@ -23,7 +23,7 @@ const CODE = `return (() => ($k, $kr) => {
 
 /** Turns a plan with one scenario into a script that requests its target once in each iteration. */
 export function precompilePlanOf(steps: Plan): PrecompilePlan {
-  const bundle: Bundle = { format: 1, code: CODE, map: "", modules: ["k6", "k6/http"], listsSpreads: true };
+  const bundle: Bundle = { format: 1, code: CODE, map: "", modules: ["k6", "k6/http"] };
   const bytes = Buffer.from(JSON.stringify(bundle));
   const file = new SharedArrayBuffer(bytes.length);
   new Uint8Array(file).set(bytes);

@@ -271,7 +271,7 @@ describe("k6's extensions for databases", DATABASES, () => {
     const { result, output } = await run(`
       const lists = sql.open(mysql, "${maria.dataSourceName}?interpolateParams=true&timeout=1000h");
       const prepared = sql.open(mysql, "${maria.dataSourceName}");
-      const named = new redis.Client("${redisUrl()}?client_name=my%20test&family=4");
+      const named = new redis.Client("${redisUrl()}?client_name=my%20test");
       const hasty = new redis.Client("${redisUrl()}?read_timeout=1");
       const dayOf = (rest) => sql.open(postgres, "${pg.url}?" + rest).query("SELECT $1::date AS day", "01/02/2024")[0].day;
       export default async function () {
@@ -288,7 +288,7 @@ describe("k6's extensions for databases", DATABASES, () => {
     assert.deepEqual(result, [[1, 2, 2, 2], "OK", "OK", "OK", "1"]);
     const names = ["Ann", "1970-01-01", "1970-01-01 00:00:01.5", '["a",1]'];
     assert.deepEqual(maria.query("SELECT name FROM shop.lists ORDER BY id").split("\n"), names);
-    assert.match(output, /"family" .* no effect[^]*refused the name/);
+    assert.match(output, /refused the name/);
   });
 
   it("an interruption, the end of a run and a timeout of teardown or of a statement cancel the work on the servers", async () => {

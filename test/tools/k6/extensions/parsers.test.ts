@@ -151,19 +151,24 @@ it("a key has the slot that the specification of Redis Cluster gives it", () => 
   assert.notEqual(slotOf("x{}{a}"), slotOf("a"));
 });
 
-it("the options for Redis that k6 or version 0.8 accepts are accepted", (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
+it("the options for Redis that k6 accepts are accepted", () => {
   for (const [options, settings] of [
-    ["redis://a?family=4&client_name=a=b%", { clientName: "a=b%" }],
+    ["redis://a?client_name=a=b%", { clientName: "a=b%" }],
     ["REDISS://:p#w@a/1/#cache", { database: 1, password: "p#w", tls: { rejectUnauthorized: true } }],
-    [{ socket: { idleTimeout: "5m", readTimeout: "250" } }, { maxIdleMs: 300_000, readTimeoutMs: 250 }],
+    [{ socket: { idleTimeout: 300_000, readTimeout: "250" } }, { maxIdleMs: 300_000, readTimeoutMs: 250 }],
     ["redis://a?read_timeout=1000h", { readTimeoutMs: 2 ** 31 - 1, poolTimeoutMs: 2 ** 31 - 1 }],
   ])
     assert.partialDeepStrictEqual(optionsOf(options).settings, settings);
-  assert.match(warn.mock.calls.map((call) => call.arguments).join(), /^The parameter "family"[^,]*$/);
 });
 
 it("wrong options for Redis are refused", () => {
-  for (const options of ["redis://a?pool_size=x", { socket: { prt: 1 } }, { cluster: { nodes: [] } }, 5])
+  for (const options of [
+    "redis://a?pool_size=x",
+    "redis://a?family=4",
+    { socket: { idleTimeout: "5m" } },
+    { socket: { prt: 1 } },
+    { cluster: { nodes: [] } },
+    5,
+  ])
     assert.throws(() => optionsOf(options), /invalid options/);
 });

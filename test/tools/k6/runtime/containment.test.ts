@@ -6,7 +6,7 @@ import { it } from "node:test";
 import { Program } from "../../../../node/tools/k6/runtime/program/program.ts";
 import { compile, run, scriptOf } from "../loader/compile/harness.ts";
 
-const handMade = (code) => ({ format: 1, code, map: "", modules: [], listsSpreads: true });
+const handMade = (code) => ({ format: 1, code, map: "", modules: [] });
 
 it("hides Node's globals from a compiled script", async () => {
   const names = "process fetch Buffer WebAssembly SharedArrayBuffer WebSocket navigator".split(" ");

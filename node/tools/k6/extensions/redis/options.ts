@@ -4,7 +4,6 @@ import { isIP } from "node:net";
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
 import { durationMsOf, MAX_TIMER_MS } from "../duration.ts";
-import { warnOnce } from "./warn.ts";
 
 /** These are the defaults of Go's client. */
 const DIAL_TIMEOUT_MS = 5000;
@@ -93,9 +92,7 @@ function ofUrl(url: string): Given {
     .split("&")
     .flatMap((pair) => (pair === "" ? [] : [pair.split(/=(.*)/s, 2).map((part) => unescape(part))]));
   const given: Given = Object.fromEntries(pairs);
-  // k6 refuses these, but version 0.8 has accepted the parameters of other clients, such as `family`.
-  for (const key of Object.keys(given))
-    if (!KEYS.url.split(/\s+/).includes(key)) warnOnce(`The parameter "${key}" of a URL for Redis has no effect.`);
+  checked(given, "the URL", KEYS.url);
   // A plain number means seconds, and in a URL zero means no limit.
   const inMs = (text?: string): number =>
     !text ? 0 : /^-?\d+$/.test(text) ? 1000 * Number(text) || -1 : durationMsOf(text);
@@ -140,10 +137,9 @@ function numberOf(name: string, given: unknown): number {
   return number;
 }
 
-/** k6 takes only milliseconds, but version 0.8 has also accepted a duration such as "5m". */
+/** k6 takes these times as milliseconds. */
 function timeMsOf(name: string, given: unknown): number {
-  const isDuration = typeof given === "string" && /\d[a-zµ]+$/.test(given);
-  return Math.min(isDuration ? durationMsOf(given) : numberOf(name, given), MAX_TIMER_MS);
+  return Math.min(numberOf(name, given), MAX_TIMER_MS);
 }
 
 function settingsOf({ socket, username, password, clientName, database, isUrl }: Given): Settings {

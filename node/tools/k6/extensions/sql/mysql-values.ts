@@ -73,7 +73,7 @@ function converted(argument: unknown, settings: ValueSettings): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, converted(item, settings)]));
 }
 
-/** Go refuses every array, but version 0.8 has accepted them. One that may be a copy of bytes would be stored as numbers. */
+/** Go refuses every array, but the manual allows them. One that may be a copy of bytes would be stored as numbers. */
 export function parameterOf(argument: unknown, index: number, settings: ValueSettings): unknown {
   if (Array.isArray(argument) && unwrapped(argument) === argument && argument.every(isByte))
     throw new Error(

@@ -43,7 +43,6 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
       code,
       map,
       modules,
-      listsSpreads: true,
       ...(packages && { packages }),
       ...(usesProcess && { usesProcess }),
     },

@@ -94,8 +94,7 @@ export class ModuleRewriter {
       const isBrowser = absenceOf(String(specifier.value)) === "browser";
       return isBrowser ? `(() => ${this.#standIn(String(specifier.value))})` : undefined;
     }
-    // The `?.` keeps the bundle as release 0.9 writes it, so that commands of both releases join the same run.
-    return folder && `(${this.#options.prefix}.requireIn?.(${quote(folder)}, ${name}) ?? ${name})`;
+    return folder && `(${this.#options.prefix}.requireIn(${quote(folder)}, ${name}))`;
   }
 
   /** Declares a helper that returns a module's single exports object, so that all importers see each patch. */

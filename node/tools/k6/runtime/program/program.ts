@@ -85,8 +85,6 @@ export class Program {
 
   constructor(bundle: Bundle) {
     this.#bundle = bundle;
-    if (!bundle.listsSpreads)
-      throw new TypeError("A release before 0.7 has compiled this script. Upgrade the command.");
     const evaluate = evaluator(bundle.code, FILENAME);
     const factory = evaluate();
     if (typeof factory !== "function") throw new TypeError("The bundle is not a compiled script.");
