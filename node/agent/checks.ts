@@ -13,8 +13,6 @@ import { CallTree } from "./call-tree.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import type { MemberView } from "./member-view.ts";
 
-/** Agents below this protocol level cannot be asked. */
-const CHECKS_LEVEL = 9;
 /** The members have this long to respond. A higher value would delay `status` while one is silent. */
 const MIN_WAIT_MS = 2000;
 /** A large swarm needs further hops. With a lower value, healthy members would count as unchecked there. */
@@ -39,7 +37,7 @@ export interface Checked {
   readonly ceilings: readonly Ceiling[];
   /** The names of the members that lack one of those ceilings, or have a higher one. */
   readonly withOtherCeilings: readonly string[];
-  /** The names of the members that are too old to be asked, or have not responded. */
+  /** The names of the members that have not responded. */
   readonly unchecked: readonly string[];
 }
 
@@ -78,9 +76,7 @@ export class Checks {
   async #ask(): Promise<Checked> {
     const { self } = this.#options;
     const members = this.#options.members().filter(({ id, state }) => id === self || state !== "left");
-    const ids = members
-      .filter(({ id, state, protocolLevel }) => id !== self && state === "alive" && protocolLevel >= CHECKS_LEVEL)
-      .map(({ id }) => id);
+    const ids = members.filter(({ id, state }) => id !== self && state === "alive").map(({ id }) => id);
     const waitMs = Math.min(MAX_WAIT_MS, Math.max(MIN_WAIT_MS, WAIT_PER_MEMBER_MS * ids.length));
     const [own, responses] = await Promise.all([this.#checkHere(), this.#calls.ask(ids, null, waitMs)]);
     responses.set(self, own);

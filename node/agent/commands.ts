@@ -9,32 +9,21 @@ import type { LoadEngine } from "../engine/engine.ts";
 import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
 import type { TargetGuard } from "../net/guard.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
-import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { type Ceiling, plannedExcesses } from "../plan/schedule/ceilings.ts";
 import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
-import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
-import { rememberPlan, withLevel } from "../wire/runs.ts";
+import { planHash } from "../wire/plan-hash.ts";
+import { rememberPlan } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import { type Logger } from "./log.ts";
 import { memberViews } from "./member-view.ts";
 import type { PendingLoad } from "./pending-load.ts";
 import { checkCeilings, checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import { readPlan } from "./read-plan.ts";
-import {
-  KEY_REUSED,
-  KEY_SPENT,
-  needsUpgrade,
-  NoQuorumError,
-  notScaled,
-  overCeiling,
-  TOO_LARGE,
-  TOO_MANY_RUNS,
-  unexpected,
-} from "./refusals.ts";
+import { KEY_REUSED, KEY_SPENT, NoQuorumError, notScaled, overCeiling, TOO_MANY_RUNS, unexpected } from "./refusals.ts";
 import type { Results } from "./results.ts";
 import type { RunSupport } from "./runs/support.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
@@ -87,12 +76,10 @@ export type Published =
       readonly created: boolean;
       readonly warnings: readonly PlanDiagnostic[];
     }
-  /** `needsUpgrade` is true if the plan is valid, but some members are too old for it. */
   | {
       readonly ok: false;
       readonly faults: readonly PlanDiagnostic[];
       readonly needsZones?: true;
-      readonly needsUpgrade?: true;
     };
 
 export interface CommandsOptions {
@@ -146,9 +133,6 @@ export class Commands {
     const excesses = plannedExcesses(parsed.plan, ceilings).map(overCeiling);
     const faults = [...notRunnable(parsed.plan), ...refused, ...excesses];
     if (faults.length > 0) return { ok: false, faults };
-    const { level, features } = requiredLevel(parsed.plan);
-    if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
-      return { ok: false, faults: [TOO_LARGE] };
     const warnings = [
       ...parsed.warnings,
       ...this.#overVuLimit(parsed.plan),
@@ -157,7 +141,7 @@ export class Commands {
     const hash = planHash(parsed.document);
     const request = { plan: parsed.plan, planHash: hash, key, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
-    const mustBePrepared = needsPreparation({ ...parsed, level });
+    const mustBePrepared = needsPreparation(parsed);
     const unready = await this.#unreadyFor(request, mustBePrepared);
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
@@ -181,11 +165,10 @@ export class Commands {
         mustBePrepared ? preparedLeadMs(parsed.plan) : 0,
       ),
       needsQuorum: true,
-      level,
       origins: [...new Set(origins.map(originOf))].filter((origin) => origin.length <= MAX_ORIGIN_LENGTH),
       ...(permit === null ? {} : { permit }),
     });
-    if (reply.kind !== "published") return this.#refusalOf(reply, features);
+    if (reply.kind !== "published") return this.#refusalOf(reply);
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
     rememberPlan(hash, reply.run.spec.plan);
     if (after !== null && reply.created) await this.#options.pending.follow(after, reply.run.spec.id);
@@ -209,7 +192,6 @@ export class Commands {
 
   /** Stops one run, or every run if `run` is "all". Throws RUN_UNKNOWN. */
   async stop(run: string, options: StopOptions = {}): Promise<Stopped> {
-    const unreadable = run === "all" ? this.#options.results.unreadableRuns() : [];
     const [ofRuns, pending] = await Promise.all([
       stopRuns(this.#shell, run, options, this.#clock.nowMs()),
       run === "all" ? this.#options.pending.stop(options) : null,
@@ -219,15 +201,7 @@ export class Commands {
       ...ofRuns[key],
       ...new Set(pending?.[key]).difference(new Set(ofRuns[key])),
     ];
-    const stopped = both("stopped");
-    // Members of 0.9 stop no run by themselves, so one that only they can read goes on.
-    const mayGoOn = unreadable.some((one) => !stopped.includes(one.run));
-    const older = mayGoOn ? memberViews(this.#shell.machine).filter(({ outdated }) => outdated) : [];
-    return {
-      ...ofRuns,
-      stopped,
-      unreached: [...new Set([...both("unreached"), ...older.map(({ id, name }) => name || id)])],
-    };
+    return { stopped: both("stopped"), unreached: both("unreached") };
   }
 
   /** The last stop of all runs that came while the plan of `--publish` had no run. */
@@ -275,15 +249,13 @@ export class Commands {
     return factorOf(this.#options.results.recordOf(run), level, this.#clock.nowMs());
   }
 
-  #refusalOf(reply: Reply, features: readonly string[]): Published {
+  #refusalOf(reply: Reply): Published {
     if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
     if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
     if (reply.kind === "missingZones")
       return { ok: false, faults: [zonesRefusal(reply.zones, memberViews(this.#shell.machine))], needsZones: true };
-    if (reply.kind !== "needsUpgrade") throw unexpected(reply);
-    const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
-    return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
+    throw unexpected(reply);
   }
 
   /**

@@ -13,7 +13,7 @@ export interface MemberView {
   readonly weight: number;
   readonly share: number;
   readonly api: string;
-  /** A member whose `protocolLevel` is below this agent's is `outdated`, and cannot run plans with newer features. */
+  /** A member whose `protocolLevel` is below this agent's is `outdated`, and new runs wait for its upgrade. */
   readonly protocolLevel: number;
   readonly outdated: boolean;
   /** Set only if the member has been short of CPU in the last 10 s. */

@@ -27,20 +27,19 @@ const REQUEST = v.object({
   options: v.object({ by: v.optional(v.string()), isGraceful: v.optional(v.boolean(), false) }),
   /** The runs that the first agent knew, and stops by itself. A request that arrives late thus ends no later search. */
   runs: v.array(v.string()),
-  /** The swarm time of the stop. Agents of 0.9 do not send it. */
-  atMs: v.optional(v.number()),
+  /** The swarm time of the stop. */
+  atMs: v.number(),
   /** If true, the member turns its own plan into a stopped run. */
   records: v.boolean(),
 });
 const RESPONSE = v.object({
   stopped: v.array(v.string()),
-  /** The members that have not confirmed the stop of those runs. Agents of 0.9 neither send nor forward the list. */
-  unreached: v.optional(v.array(v.string())),
+  /** The members that have not confirmed the stop of those runs. */
+  unreached: v.array(v.string()),
   /** The id of the member's own plan, if later members could not learn that it has been stopped. */
   unrecorded: v.nullable(v.string()),
 });
 type Response = v.InferOutput<typeof RESPONSE>;
-type Outcome = Pick<Stopped, "stopped" | "unreached">;
 
 interface Member {
   readonly id: string;
@@ -73,7 +72,7 @@ export class PendingLoad {
   /** Maps a run that was published here to the one that it follows. A stop on another agent may come before its record does. */
   readonly #previous = new Map<string, string>();
   /** What the latest order has done to this agent's runs. A repeated request gets the same response. */
-  #latest: { readonly order: StopOrder; readonly outcome: Promise<Outcome> } | null = null;
+  #latest: { readonly order: StopOrder; readonly outcome: Promise<Stopped> } | null = null;
 
   constructor(options: PendingLoadOptions) {
     this.#options = options;
@@ -92,7 +91,7 @@ export class PendingLoad {
     if (this.#beforeStop.has(previous)) await this.#options.agent.commands.stop(run, this.#lastStop);
   }
 
-  async stop(options: StopOptions): Promise<Outcome> {
+  async stop(options: StopOptions): Promise<Stopped> {
     const { agent, name, others, hasLeft, nowMs } = this.#options;
     const asked = others();
     const ids = asked.map(({ id }) => id);
@@ -102,9 +101,7 @@ export class PendingLoad {
     // One member records each plan, so that 200 agents do not all send it to the swarm.
     const recorders = new Map<string, string>();
     for (const [id, { unrecorded }] of confirmed) if (unrecorded !== null) recorders.set(unrecorded, id);
-    // A response that an agent of 0.9 has forwarded lacks `unreached`, so its member is asked again.
-    const partial = [...confirmed].filter(([, one]) => one.stopped.length > 0 && one.unreached === undefined);
-    const again = [...new Set([...recorders.values(), ...partial.map(([id]) => id)])];
+    const again = [...new Set(recorders.values())];
     const recorded = await this.#ask(again, { ...request, records: true }, RECORD_MS);
     const failed = new Set(again.filter((id) => recorded.get(id)?.unrecorded !== null));
     // A member that the swarm has given up meanwhile is named too, because it may only be paused.
@@ -112,7 +109,7 @@ export class PendingLoad {
       ({ id }) => failed.has(id) || (!confirmed.has(id) && !hasLeft(id)),
     );
     const responses = [...confirmed.values(), ...recorded.values()];
-    const names = [...unreached.map((member) => member.name), ...responses.flatMap((one) => one.unreached ?? [])];
+    const names = [...unreached.map((member) => member.name), ...responses.flatMap((one) => one.unreached)];
     return {
       stopped: [...new Set(responses.flatMap(({ stopped }) => stopped))],
       unreached: [...new Set(names)],
@@ -130,8 +127,8 @@ export class PendingLoad {
   }
 
   async #stopHere(request: unknown): Promise<Response> {
-    const { agent, planAtStart, nowMs } = this.#options;
-    const { options, runs, records, atMs = nowMs() } = v.parse(REQUEST, request);
+    const { agent, planAtStart } = this.#options;
+    const { options, runs, records, atMs } = v.parse(REQUEST, request);
     this.#lastStop = options;
     this.#beforeStop = this.#beforeStop.intersection(this.#knownRuns()).union(new Set(runs));
     const missed = [...this.#previous].filter(([run, previous]) => runs.includes(previous) && !runs.includes(run));
@@ -146,14 +143,14 @@ export class PendingLoad {
     return { stopped: [...stopped, ...(early ?? [])], unreached, unrecorded: early === null ? id : null };
   }
 
-  #stopRunsOnce(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Outcome> {
+  #stopRunsOnce(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Stopped> {
     if (this.#latest?.order.atMs !== order.atMs || this.#latest.order.isGraceful !== order.isGraceful)
       this.#latest = { order, outcome: this.#stopRuns(order, known, options) };
     return this.#latest.outcome;
   }
 
   /** `known` lists the runs that the asked agent stops by itself. */
-  async #stopRuns(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Outcome> {
+  async #stopRuns(order: StopOrder, known: readonly string[], options: StopOptions): Promise<Stopped> {
     const { agent, unstopped } = this.#options;
     const isOnItsWay = (): boolean => unstopped(order).some((run) => known.includes(run));
     for (let waitedMs = 0; waitedMs < GOSSIP_WAIT_MS && isOnItsWay(); waitedMs += POLL_MS) await sleep(POLL_MS);

@@ -2,10 +2,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { invalidConfig } from "../common/errors.ts";
-import { requiredLevel } from "../plan/required-level.ts";
 import { missingZones, missingZonesText } from "../plan/zones.ts";
+import { upgradeText } from "../summary/queued.ts";
+import { hasEnded } from "../summary/state.ts";
 import type { Agent } from "./agent.ts";
 import type { Published } from "./commands.ts";
+import { earlierRunsOf, isSameTest } from "./earlier-run.ts";
 import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
@@ -34,8 +36,8 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
  * logged. A plan is not published after a stop of all runs, or if a history shows it as stopped.
  *
- * If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
- * because exiting would stall the upgrade that the plan is waiting for.
+ * If there is no quorum, the agent logs that once and keeps trying. It also waits for the end of an upgrade, because until
+ * then the older members may publish the same test under another id.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "commands" | "results" | "log">,
@@ -45,38 +47,46 @@ export async function publishAtStart(
 ): Promise<string | null> {
   if (await wasStopped(agent, own)) return keepStopped(agent, own, signal);
   const { plan, document } = own;
-  const { level } = requiredLevel(plan);
-  const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
-  let hasNamedZones = false;
+  const warned = new Set<string>();
+  const warnOnce = (reason: string, text: string): false => {
+    if (!warned.has(reason)) agent.log.warn(`the plan given with --publish ${text}`);
+    warned.add(reason);
+    return false;
+  };
+  const earlierRuns = () => earlierRunsOf(own, agent.results.records());
+  const sameTest = () => earlierRuns().find(({ spec }) => isSameTest(own, spec))?.spec.id;
+  const isGoingOn = (id: string) => agent.results.runs().some((view) => view.run === id && !hasEnded(view));
   const awaitFirst = warnerOfNoRun(agent, own, firstMemberMs);
   const shouldPublish = () => {
     const members = agent.members();
-    // Skip agents that are too old for the plan: they cannot have been started with it, so they will not publish it.
-    const first = members.find((member) => !isTooOld(member));
+    const [first] = members;
     if (members.length < plan.start.minAgents || first === undefined) return false;
+    const outdated = members.filter((member) => member.outdated).map(({ name }) => name);
+    if (outdated.length > 0)
+      return isGoingOn(idAtStart(own)) ? false : warnOnce("upgrade", `is ${upgradeText(outdated)}`);
+    // A run that this agent refuses has no load left once the agents that accepted it are gone.
+    const earlier = earlierRuns().find(({ spec }) => spec.refusal === undefined && isGoingOn(spec.id))?.spec.id;
+    if (earlier !== undefined) return warnOnce("earlier", `waits until the run ${earlier} has ended or is stopped`);
     const zones = members.map(({ zone }) => zone);
     const missing = missingZones(plan, zones);
     if (first.id !== agent.member) {
       if (missing.length === 0) awaitFirst(first);
       return false;
     }
-    if (missing.length > 0 && !hasNamedZones)
-      agent.log.warn(`the plan given with --publish waits while ${missingZonesText(missing, zones)}`);
-    hasNamedZones ||= missing.length > 0;
-    return missing.length === 0;
+    return missing.length === 0 || warnOnce("zones", `waits while ${missingZonesText(missing, zones)}`);
   };
   let published: Published | null = null;
-  let hasWarned = false;
-  while (published === null || (!published.ok && published.needsUpgrade)) {
-    if (published !== null) {
-      agent.log.error(
-        { faults: published.faults },
-        "the plan given with --publish waits until all agents are upgraded",
+  while (published === null) {
+    while (!agent.commands.stopOfOwnPlan && sameTest() === undefined && !shouldPublish())
+      await sleep(POLL_MS, null, { signal });
+    const earlier = sameTest();
+    if (earlier !== undefined) {
+      warnOnce(
+        "same",
+        `is not published again, because it had the run ${earlier} before the upgrade; to run it anew, rename its file`,
       );
-      while (agent.members().some(isTooOld)) await sleep(POLL_MS, null, { signal });
-      published = null;
+      return earlier;
     }
-    while (!agent.commands.stopOfOwnPlan && !shouldPublish()) await sleep(POLL_MS, null, { signal });
     // The members that have joined meanwhile have histories too.
     if ((await wasStopped(agent, own)) || agent.commands.stopOfOwnPlan) return keepStopped(agent, own, signal);
     try {
@@ -84,8 +94,7 @@ export async function publishAtStart(
     } catch (error) {
       if (!(error instanceof NoQuorumError || error instanceof NoCopyError)) throw error;
       const until = error instanceof NoQuorumError ? "this agent has a quorum" : "another agent has its files";
-      if (!hasWarned) agent.log.warn(`the plan given with --publish waits until ${until}`);
-      hasWarned = true;
+      warnOnce("retry", `waits until ${until}`);
       await sleep(POLL_MS, null, { signal });
     }
   }

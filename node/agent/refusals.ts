@@ -5,28 +5,12 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { Reply } from "../core/events.ts";
 import { MAX_ACTIVE_RUNS } from "../core/limits.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
-import { firstNames } from "../summary/format.ts";
 
 export const TOO_MANY_RUNS = planDiagnostic(
   `too many active runs (limit ${MAX_ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
 );
-export const TOO_LARGE = planDiagnostic("the plan is a few bytes too large to send to other agents; reduce its data");
 export const KEY_REUSED = planDiagnostic("the idempotency key was used for another plan; use a new key");
 export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run that ended long ago; use a new key");
-
-/** A message names at most this many agents or features, so that it stays readable in a swarm of thousands. */
-const MAX_NAMED = 10;
-
-/** Creates the error for a plan that uses `features` which the agents in `names` are too old for. */
-export function needsUpgrade(features: readonly string[], names: readonly string[]): PlanDiagnostic {
-  const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
-  const upgrade = `upgrade ${firstNames(names.toSorted(), MAX_NAMED)} (\`loadswarm status\` marks outdated agents)`;
-  return planDiagnostic(
-    features.length === 0
-      ? `${agents} too old to share a run with this release; ${upgrade}`
-      : `${agents} too old for this plan, which uses ${firstNames(features, MAX_NAMED)}; ${upgrade}, or remove those features`,
-  );
-}
 
 export const CEILING_ADVICE = "ask for less, or have the swarm's operator raise the ceiling";
 

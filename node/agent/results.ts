@@ -8,7 +8,7 @@ import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
-import type { Queued, Summary } from "../core/summary-type.ts";
+import type { Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
 import { withOutcome } from "../summary/judging/verdict.ts";
@@ -19,13 +19,13 @@ import type { History } from "./history/history.ts";
 import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { type Logger } from "./log.ts";
 import type { AgentMetrics } from "./metrics/agent-metrics.ts";
-import { queuedOf } from "./queue-view.ts";
 import { unexpected, unknownRun } from "./refusals.ts";
 import { latestFirst, leftOutOf, type RunView, targetOf } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import type { RunSupport } from "./runs/support.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
 import type { Shell } from "./runtime/shell.ts";
+import { type Waiting, waitingOf } from "./waiting-view.ts";
 
 /** The list of runs waits this long for the members. A higher value would delay `status` while one of them is silent. */
 const LIST_WAIT_MS = 2000;
@@ -176,14 +176,14 @@ export class Results {
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
     if (!isLive) return summary;
-    return { ...summary, ...this.queuedOf(run), ...(!this.#shell.machine.hasQuorum() && { noQuorum: true }) };
+    return { ...summary, ...this.waitingOf(run), ...(!this.#shell.machine.hasQuorum() && { noQuorum: true }) };
   }
 
-  /** Returns what a run waits for, if it is queued and has not had its turn. */
-  queuedOf(run: string): { queued?: Queued } {
-    const { runs } = this.#shell.machine;
-    const record = runs.get(run);
-    return record === undefined ? {} : queuedOf(record, runs, this.#clock.nowMs());
+  /** Returns what keeps a run from starting: its turn in the queue, or the end of an upgrade. */
+  waitingOf(run: string): Waiting {
+    const { machine } = this.#shell;
+    const record = machine.runs.get(run);
+    return record === undefined ? {} : waitingOf(record, machine, this.#clock.nowMs());
   }
 
   /** Returns a run's plan document as published, or null if the run is unknown or remains only in the history. */
@@ -202,7 +202,7 @@ export class Results {
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),
         ...ownerOf(run.control),
-        ...this.queuedOf(run.spec.id),
+        ...this.waitingOf(run.spec.id),
         ...leftOutOf(run, this.#shell.machine, now),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
@@ -210,6 +210,10 @@ export class Results {
       run.spec.publishedAtMs,
     ]);
     return latestFirst(views);
+  }
+
+  records(): RunRecord[] {
+    return this.#shell.machine.runs.all();
   }
 
   /** Returns the runs that are missing from `runs()`, because this agent cannot read their plans. */

@@ -18,6 +18,7 @@ export interface RunView {
   readonly factor: number;
   readonly owner?: string;
   readonly queued?: Queued;
+  readonly awaitsUpgradeOf?: string[];
   /** The first of the summary's `targets`. A script has one here only once it has ended. */
   readonly target?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */
@@ -40,9 +41,11 @@ export interface RunView {
 export function leftOutOf(run: RunRecord, machine: SwarmMachine, nowMs: number): Pick<RunView, "leftOut"> {
   if (!isActive(run, nowMs) || !machine.runs.isOurs(run)) return {};
   const absent = new Set(neverReady(run));
+  // A run that has no swarm yet waits for older members instead.
+  const { level = 0 } = run.control.lineage === null ? {} : run.spec;
   const leftOut = machine
     .view()
-    .members.filter((id) => absent.has(id) || machine.levelOf(id) < (run.spec.level ?? 0))
+    .members.filter((id) => absent.has(id) || machine.levelOf(id) < level)
     .map((id) => machine.members.nameOf(id));
   return leftOut.length === 0 ? {} : { leftOut };
 }

@@ -57,7 +57,7 @@ export async function stopBeforeStart(
   try {
     const published = await agent.commands.publish(own.document, keyAtStart(own.document));
     if (published.ok) return (await agent.commands.stop(id, options)).stopped;
-    return "needsUpgrade" in published || "needsZones" in published ? null : [];
+    return "needsZones" in published ? null : [];
   } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;
     return error.code === "UNREACHABLE" ? null : [];

@@ -1,16 +1,10 @@
 // Stops runs, and finds out which members the stop may not have reached.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Reply } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { hasEnded, isEnding } from "../core/runs/run-record.ts";
 import { lostSenders } from "../core/runs/unstopped.ts";
-import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import type { Shell } from "./runtime/shell.ts";
-
-/** Members of 0.9 have this long to report that their load has ended. A lower value would name them on a busy machine. */
-const OLDER_END_MS = 5000;
-const POLL_MS = 200;
 
 export interface StopOptions {
   readonly by?: string | undefined;
@@ -23,8 +17,6 @@ export interface Stopped {
   readonly stopped: readonly string[];
   /** The names of the members that may still be sending load. */
   readonly unreached: readonly string[];
-  /** This is always empty. It stays because programs may read it in the API's response. */
-  readonly outdated: readonly [];
 }
 
 /** Stops the run `which`, or all runs. Resolves to null if the run is unknown. */
@@ -69,26 +61,12 @@ export async function stopRuns(
     for (const id of confirmed.kind === "summary" ? confirmed.silent : []) unreached.add(id);
     // A member that the swarm has given up meanwhile was not asked again.
     for (const id of gathered.silent) if (machine.members.get(id)?.state !== "alive") unreached.add(id);
-    // An agent of 0.9 forwards the query, but not the stop of a run that it has refused. So only reports prove the end.
-    const older = members.filter(({ member }) => machine.levelOf(member.id) < PROTOCOL_LEVEL);
-    const needsProof = older.length > 0 && options.isGraceful !== true && unreached.size === 0;
-    if (needsProof && !(await endsInTime(confirmed, gather))) for (const { member } of older) unreached.add(member.id);
   };
   await Promise.all(checked.map(check));
   // A run that has long ended here may go on at an agent that is cut off.
   for (const record of named) for (const id of lostSenders(record, machine, nowMs)) unreached.add(id);
   const nameOf = (id: MemberId): string => names.get(id) || machine.members.get(id)?.name || id;
-  return { stopped, unreached: [...unreached].map(nameOf), outdated: [] };
-}
-
-async function endsInTime(first: Reply, gather: () => Promise<Reply>): Promise<boolean> {
-  const untilMs = performance.now() + OLDER_END_MS;
-  for (let reply = first; reply.kind === "summary"; reply = await gather()) {
-    if (!hasLoad(reply)) return true;
-    if (performance.now() >= untilMs) return false;
-    await sleep(POLL_MS);
-  }
-  return false;
+  return { stopped, unreached: [...unreached].map(nameOf) };
 }
 
 function hasLoad({ summary }: Extract<Reply, { kind: "summary" }>): boolean {

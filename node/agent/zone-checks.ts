@@ -32,7 +32,7 @@ function withoutVus(plan: Plan): string[] {
   return plan.scenarios.flatMap(({ name, executor }) => {
     const [count = 0, noun] =
       "curve" in executor ? [executor.connections, "connections"] : [plannedVus(executor), "VUs"];
-    // Which zone gets a single VU depends on the other scenarios, and on the releases of the agents.
+    // Which zone gets a single VU depends on the other scenarios.
     if (count === 1 && plan.scenarios.length > 1 && stripesOfZones(plan).size > 1)
       return `only one zone runs the scenario ${name}; use more ${noun}`;
     return [...stripesOfZones(plan)]

@@ -35,7 +35,6 @@ const STOP = {
     200: shape("What the stop has done", {
       stopped: { ...list(TEXT), description: "The ids of the runs that this request stopped" },
       unreached: { ...list(TEXT), description: "The members that did not respond, and may still be sending load" },
-      outdated: { ...list(TEXT), description: "Always empty" },
     }),
   },
 };
@@ -61,7 +60,14 @@ const QUEUED = shape("The summary's `queued`, while the run waits for its turn",
   runsAhead: NUMBER,
   behind: list(shape("A run whose turn comes earlier", { run: TEXT, owner: TEXT, endless: FLAG })),
 });
-const RUN = { run: TEXT, plan: TEXT, startsAt: TIME, queued: QUEUED };
+const WAITING = {
+  queued: QUEUED,
+  awaitsUpgradeOf: {
+    ...list(TEXT),
+    description: "The members with an older release, while the run waits for their upgrade",
+  },
+};
+const RUN = { run: TEXT, plan: TEXT, startsAt: TIME, ...WAITING };
 const LISTED_RUN = {
   ...RUN,
   state: TEXT,
@@ -287,7 +293,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         test_id: TEXT,
         message: TEXT,
         parameters: shape("The parameters in effect, including defaults", HITS),
-        queued: QUEUED,
+        ...WAITING,
       }),
     },
   },

@@ -7,7 +7,7 @@ import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../common/swarm
 import { withoutSamples } from "../summary/failures.ts";
 import { percent } from "../summary/format.ts";
 import { html, type Markup } from "../summary/markup.ts";
-import { queuedText } from "../summary/queued.ts";
+import { waitingText } from "../summary/queued.ts";
 import { bad, table } from "../summary/rendering/page-parts.ts";
 import { summaryPage } from "../summary/rendering/page.ts";
 import { assets } from "./console/assets.ts";
@@ -99,10 +99,10 @@ function overview(agent: Agent): Markup[] {
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
   const runRows = runs
     .slice(0, MAX_ROWS)
-    .map(({ run, plan, state, queued, startsAt }) => [
+    .map(({ run, plan, state, startsAt, ...waiting }) => [
       html`<a href="/api/v1/runs/${encodeURIComponent(run)}/report.html">${run}</a>`,
       plan,
-      queued === undefined ? state : queuedText(queued),
+      waitingText(waiting) ?? state,
       startsAt ?? "-",
     ]);
   // Unreachable members come first, so that a long table cannot cut them off.

@@ -3,7 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Published } from "../agent/commands.ts";
-import { KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS } from "../agent/refusals.ts";
+import { KEY_REUSED, KEY_SPENT, TOO_MANY_RUNS } from "../agent/refusals.ts";
 import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import { orElse } from "../common/or-else.ts";
@@ -41,11 +41,10 @@ const PUBLISH_HEADERS = {
 } as const;
 
 /** These errors already say what to do. They still get a short hint, or the CLI would add its generic advice. */
-const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS];
+const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_MANY_RUNS];
 const NOTHING_STARTED = { hint: "Nothing was started." };
 
-function refusalBody({ faults, needsUpgrade }: Extract<Published, { ok: false }>, text: string): object {
-  if (needsUpgrade) return { error: "some agents are too old for the plan", faults, ...NOTHING_STARTED };
+function refusalBody({ faults }: Extract<Published, { ok: false }>, text: string): object {
   // `curl -d @plan.yaml` strips line breaks. Detect that mistake: a valid one-line plan would start with a brace.
   const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
   const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has errors";
@@ -174,7 +173,7 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
       if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       const { id } = published.run.spec;
-      return reply.code(202).send({ test_id: id, message, parameters, ...agent().results.queuedOf(id) });
+      return reply.code(202).send({ test_id: id, message, parameters, ...agent().results.waitingOf(id) });
     },
   );
 }
@@ -237,7 +236,7 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
   );
 }
 
-/** Reads an optional body such as `{"graceful": true}`. Earlier releases ignored the body, so any other still stops. */
+/** Reads an optional body such as `{"graceful": true}`. Any other body is ignored, because refusing a stop would leave the load running. */
 function stopIn(request: FastifyRequest): StopOptions {
   // The body may be empty or no JSON object.
   const graceful: unknown = orElse(() => JSON.parse(String(request.body)).graceful ?? false, false);
@@ -277,7 +276,7 @@ export function publishedBody(agent: Agent, { run, created, warnings }: Extract<
     run: run.spec.id,
     plan: run.spec.plan.name,
     startsAt: timeText(run.control.startAtMs),
-    ...agent.results.queuedOf(run.spec.id),
+    ...agent.results.waitingOf(run.spec.id),
     members: agent.members().length,
     acceptedBy: agent.member,
     created,

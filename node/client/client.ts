@@ -28,7 +28,8 @@ export interface PublishResponse {
   readonly plan: string;
   /** The start time is in RFC 3339 format, or null while the run waits for its agents or its turn. */
   readonly startsAt: string | null;
-  readonly queued?: Summary["queued"];
+  readonly queued?: NonNullable<Summary["queued"]>;
+  readonly awaitsUpgradeOf?: string[];
   readonly members: number;
   readonly acceptedBy: string;
   /** This is false if the run existed before the request. */
@@ -228,16 +229,11 @@ export async function fetchMembers(caller: Caller): Promise<MembersResponse> {
   throw unexpectedResponse("the agent's response is not a list of members");
 }
 
-/** Has an agent ask all members for their checks. Resolves to null if it is too old for that. Throws like `call`. */
-export async function fetchChecks(caller: Caller): Promise<Checked | null> {
-  try {
-    const json = await caller.call({ method: "GET", path: "/api/v1/checks" });
-    if (Array.isArray(json["problems"])) return json as unknown as Checked;
-    throw unexpectedResponse("the agent's response is not a list of checks");
-  } catch (error) {
-    if (error instanceof RefusedError && error.status === 404) return null;
-    throw error;
-  }
+/** Has an agent ask all members for their checks. Throws the same errors as `call`. */
+export async function fetchChecks(caller: Caller): Promise<Checked> {
+  const json = await caller.call({ method: "GET", path: "/api/v1/checks" });
+  if (Array.isArray(json["problems"])) return json as unknown as Checked;
+  throw unexpectedResponse("the agent's response is not a list of checks");
 }
 
 /**

@@ -1,5 +1,5 @@
 // Phrases that are used in the reasons of failures. Code that reads a summary searches the reasons for these phrases,
-// so code that writes a reason must use the same constants. Stored summaries and older agents use these phrases too.
+// so code that writes a reason must use the same constants. Stored summaries use these phrases too.
 
 export const REASON = {
   noMemory: "the agent has no memory left for this connection",

@@ -445,6 +445,8 @@ export const SUMMARY = v.object({
   phase: optional(v.picklist(["files", "setup", "teardown"])),
   /** Present while a run with `start.queue` waits for its turn. Its state is then `scheduled`. */
   queued: optional(QUEUED),
+  /** The names of the members with an older release, while the run waits for their upgrade. Its state is then `scheduled`. */
+  awaitsUpgradeOf: optional(v.array(v.string())),
   /** This is present if the run is a k6 script, or an Artillery file with a processor. */
   script: flag,
   /** This is present if the run executes code of the user, in any language. */
@@ -532,12 +534,17 @@ export const SUMMARY = v.object({
     }),
   ),
   /**
-   * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, or no agent was
-   * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing. `ceiling` means
-   * that the run passed a ceiling of the agents, or was about to.
+   * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, no agent was ready,
+   * or the run passed a ceiling of the agents or was about to, which also sets `ceiling`. `exception` means that a VU's init
+   * code threw, or that the script's process kept crashing.
    */
   abort: optional(
-    v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string(), exception: flag, ceiling: flag }),
+    v.object({
+      cause: v.picklist(["script", "setup", "unready", "ceiling"]),
+      reason: v.string(),
+      exception: flag,
+      ceiling: flag,
+    }),
   ),
   /** The lowest `--allow-rate` of the agents, and one agent that has it. It is present only if the plan does not fix the rate. */
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),

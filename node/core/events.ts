@@ -109,8 +109,6 @@ export type In =
       readonly by?: string | undefined;
       readonly permit?: string;
       readonly origins?: readonly string[];
-      /** The plan needs agents of at least this protocol level. */
-      readonly level?: number;
       /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
       readonly leadMs?: number;
       /** If this is set, a new run is created only after a quorum has responded, and is refused otherwise. */
@@ -194,8 +192,6 @@ export type Reply =
   | { readonly kind: "tooManyRuns" }
   /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */
   | { readonly kind: "keySpent" }
-  /** These members run a release that is too old for the plan. */
-  | { readonly kind: "needsUpgrade"; readonly members: readonly MemberId[] }
   /** The plan needs these zones, but no member is in them. */
   | { readonly kind: "missingZones"; readonly zones: readonly string[] };
 

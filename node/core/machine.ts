@@ -25,7 +25,6 @@ import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
 import type { Frame, Question, PeerStatus } from "./frame.ts";
 import { Gossip, type Origin } from "./gossip/gossip.ts";
-import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { MAX_CLOCK_OFFSET_MS, TimeSync } from "./gossip/time-sync.ts";
 import { WallClocks } from "./gossip/wall-clocks.ts";
@@ -70,7 +69,6 @@ export class SwarmMachine {
   readonly #problems = new OwnProblems();
   readonly #membership: Membership;
   readonly #gossip: Gossip;
-  readonly #olderPeers: OlderPeers;
   readonly #publisher: Publisher;
   readonly #queue: Queue;
   readonly #quorumGate: QuorumGate;
@@ -157,7 +155,6 @@ export class SwarmMachine {
       isMoving: (run, scenario) => this.#assignments.handovers.isMoving(run, scenario),
       clockErrorMs: () => this.#time.errorMs(this.#time.localMs(this.#nowMs)),
     });
-    this.#olderPeers = new OlderPeers(this.#membership, this.runs);
     this.#gossip = this.#createGossip();
   }
 
@@ -185,7 +182,7 @@ export class SwarmMachine {
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (this.#dispatch(input, localMs) === "needsWork") this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
-    return this.#olderPeers.outgoing(this.#out.take());
+    return this.#out.take();
   }
 
   /** Returns the newest agreed view that this agent knows. */
@@ -217,6 +214,11 @@ export class SwarmMachine {
   /** Returns a member's protocol level. It is read from the view, because the member's record may not have arrived. */
   levelOf(member: MemberId): number {
     return levelOf(this.#membership.agreement.view.memberOf(member) ?? { incarnation: 0 });
+  }
+
+  /** Returns the members whose release is older than that of another, and that new runs therefore wait for. */
+  outdated(): MemberId[] {
+    return this.#membership.agreement.outdated(this.#nowMs);
   }
 
   slowdown(): TimeoutScale {
@@ -291,7 +293,7 @@ export class SwarmMachine {
         this.#results.linkDown(input.peer);
         return "needsWork";
       case "frame":
-        return this.#frame(input.from, this.#olderPeers.incoming(input), localMs);
+        return this.#frame(input.from, input.frame, localMs);
       case "wake":
         this.#wakeAtMs = NEVER;
         return "routine";

@@ -59,7 +59,7 @@ export interface RunSpec {
   readonly notAfterMs: number;
   /** An operator's signed permit for the run. The core only carries it, and node/wire checks it where it is required. */
   readonly permit?: string;
-  /** Only agents of at least this protocol level take part. */
+  /** The protocol level of the agent that published the run. Agents below it take no part. */
   readonly level?: number;
   /** The origins that a script is known to send requests to, so that every agent can check its allow-list beforehand. */
   readonly origins?: readonly string[];
@@ -143,15 +143,13 @@ export interface Miss {
   readonly untilMs: number;
 }
 
-export const ABORT_CAUSES = ["script", "setup", "unready"] as const;
+export const ABORT_CAUSES = ["script", "setup", "unready", "ceiling"] as const;
 
 export interface Abort {
   readonly cause: (typeof ABORT_CAUSES)[number];
   readonly reason: string;
   /** Set if the script did not ask for the abort: a VU's init code threw, or the script's process kept crashing. */
   readonly exception?: true;
-  /** Set if the run has passed a ceiling, or was about to. The cause is then `unready`. */
-  readonly ceiling?: true;
 }
 
 /** One attempt at setup or teardown. The run's coordinator (`Director`) sets `member`, and that member adds `result`. */

@@ -118,7 +118,7 @@ export class Mesh implements Network {
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
     const isMember = (peer: string): boolean => this.#isMember(peer);
-    this.#oldPeers = new OldPeers({ self: this.self, links: this.#links, log: options.log, isMember });
+    this.#oldPeers = new OldPeers({ links: this.#links, log: options.log, isMember });
     const streamEvents: StreamEvents = {
       dial: async (member) => this.#dialer?.dial(member),
       isMember,

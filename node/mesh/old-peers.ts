@@ -1,8 +1,7 @@
-// Refuses agents that are too old to join, and says so in the logs of both sides.
+// Refuses agents that are older than the last release, because they would divide the load of a run by other rules.
 
 import type { Frame } from "../core/frame.ts";
-import { encodeFrame } from "../wire/codec.ts";
-import { refusalFrame, tooOldLevel } from "../wire/too-old.ts";
+import { levelOf, PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 
@@ -10,8 +9,7 @@ import type { Logger } from "./logger.ts";
 const MAX_PEERS = 4096;
 
 export interface OldPeersOptions {
-  readonly self: string;
-  readonly links: Pick<Links, "send" | "close">;
+  readonly links: Pick<Links, "close">;
   readonly log: Logger;
   isMember(peer: string): boolean;
 }
@@ -29,19 +27,17 @@ export class OldPeers {
    * refused: agents of the previous release may have admitted it, and the quorum may depend on it.
    */
   refuses(peer: string, frame: Frame = {}): boolean {
-    const { self, links, log, isMember } = this.#options;
+    const { links, log, isMember } = this.#options;
     if (!this.#refused.has(peer)) {
-      const protocolLevel = tooOldLevel(frame, peer);
-      if (protocolLevel === null || isMember(peer)) return false;
+      const record = frame.members?.find(({ id }) => id === peer);
+      if (record === undefined || levelOf(record) >= PROTOCOL_LEVEL - 1 || isMember(peer)) return false;
       if (this.#refused.size >= MAX_PEERS) this.#refused.clear();
       this.#refused.add(peer);
-      const { name, addresses } = frame.members!.find(({ id }) => id === peer)!;
       log.warn(
-        { peer, peerName: name, addresses, protocolLevel },
+        { peer, peerName: record.name, addresses: record.addresses, protocolLevel: levelOf(record) },
         "refused an agent that is too old to share a swarm with this one; upgrade it one minor version at a time",
       );
     } else if (isMember(peer)) return false;
-    links.send(peer, encodeFrame(refusalFrame(self)));
     void links.close(peer);
     return true;
   }

@@ -39,7 +39,8 @@ export function bundleOf({ script }: Settings): string | null {
 export function withoutCode(document: string): { code?: BlobRef; sourcesHash?: string; rest: string } {
   const { script, files = {}, ...others } = JSON.parse(document);
   if (script === undefined) return { rest: document };
-  // Release 0.9 compiles the same sources without `copiesPackages` and `timeMetrics`.
+  // These options follow from the code, and not every release writes them. The id of a run of `agent --publish` is a hash
+  // of the rest, so a new option that is missing here would keep that run from surviving an upgrade.
   const { sourcesHash, copiesPackages: _, timeMetrics: _names, ...options } = script.options ?? {};
   const { [script.bundle]: code, ...otherFiles } = files;
   return { code, sourcesHash, rest: JSON.stringify({ ...others, script: { ...script, options }, files: otherFiles }) };

@@ -1,11 +1,26 @@
-// Says what a queued run waits for, so that the command, `status` and the console use the same words.
+// Says what a run waits for, so that the command, `status` and the console use the same words.
 
-import type { Queued } from "../core/summary-type.ts";
-import { counted } from "./format.ts";
+import type { Queued, Summary } from "../core/summary-type.ts";
+import { counted, firstNames } from "./format.ts";
 import { runWithOwner } from "./other-runs.ts";
 
+/** A text names at most this many members, so that it stays readable in a swarm of thousands. */
+const MAX_NAMED = 10;
+
+export function upgradeText(outdated: readonly string[]): string {
+  return `waiting for the upgrade of ${firstNames(outdated, MAX_NAMED)}`;
+}
+
+/** Returns undefined if the run waits neither for an upgrade nor for its turn. */
+export function waitingText({
+  awaitsUpgradeOf,
+  queued,
+}: Pick<Summary, "awaitsUpgradeOf" | "queued">): string | undefined {
+  return awaitsUpgradeOf === undefined ? queued && queuedText(queued) : upgradeText(awaitsUpgradeOf);
+}
+
 /** Returns a text such as "queued behind shop-1 of ann and 2 more runs". */
-export function queuedText({ runsAhead, behind }: Queued): string {
+function queuedText({ runsAhead, behind }: Queued): string {
   const [first] = behind;
   if (first === undefined) return "queued, and next";
   const more = runsAhead > 1 ? ` and ${counted(runsAhead - 1, "more run")}` : "";

@@ -61,6 +61,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.members": MEMBERS_KEPT,
   "Frame.clocks": MEMBERS_KEPT,
   "Frame.runs": 200,
+  "Frame.lastReleaseRuns": 200,
   "Frame.unreadable": 1,
   "Run.origins": PLAN_LIMITS.targets,
   "Control.unreadable": MAX_UNREADABLE,

@@ -5,6 +5,7 @@ import type { Frame } from "../core/frame.ts";
 import { count, invalid, type Loose, message, messages } from "./check.ts";
 import { receiptFromWire, receiptToWire } from "./decisions.ts";
 import { claimFromWire, claimToWire, handoverFromWire, handoverToWire, passFromWire, passToWire } from "./handover.ts";
+import { fromLastRelease, isOfLastRelease, toLastRelease } from "./last-release.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
 import { logsFromWire, logsToWire } from "./phases.ts";
@@ -81,7 +82,8 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
   return writeFrame({
     hello: frame.hello || undefined,
     members: frame.members?.flatMap((member) => memberToWire(member, authority)),
-    runs: frame.runs?.map(runToWire),
+    runs: frame.runs?.filter((run) => !isOfLastRelease(run)).map(runToWire),
+    lastReleaseRuns: frame.runs?.filter(isOfLastRelease).map(runToWire).map(toLastRelease),
     forgotten: frame.forgotten,
     unreadable: frame.unreadable?.map(({ run, reason }) => ({ id: run, reason })),
     reports: frame.reports?.map(reportToWire),
@@ -104,7 +106,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     clocks: frame.clocks,
     commits: frame.commits?.map((commit) => commitToWire(commit, base)),
     chain: frame.chain && chainToWire(frame.chain, base),
-  } satisfies Record<Exclude<keyof Frame, "skipped">, unknown>);
+  } satisfies Record<Exclude<keyof Frame, "skipped"> | "lastReleaseRuns", unknown>);
 }
 
 /**
@@ -142,6 +144,7 @@ export function* decodeInSlices(
   const peerStatus = message(wire, "peerStatus");
   if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
   addParts(frame, wire, baseOf(frame.peerStatus));
+  for (const run of messages(wire, "lastReleaseRuns")) addRun(frame, fromLastRelease(run), operators);
   for (const run of messages(wire, "runs")) addRun(frame, run, operators);
   if (wire["hello"] === true) frame.hello = true;
   if (wire["pull"] === true) frame.pull = true;

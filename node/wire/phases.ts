@@ -71,7 +71,6 @@ export function phasesFromWire(control: Loose, isAborted: boolean): Phases {
         cause: choice(abort, "cause", ABORT_CAUSES),
         reason: text(abort, "reason", MAX_REASON_LENGTH),
         ...(abort["exception"] === true && { exception: true }),
-        ...(abort["ceiling"] === true && { ceiling: true }),
       },
     }),
     ...(setup && { setup: phaseFromWire(setup, MAX_SETUP_DATA_BYTES) }),

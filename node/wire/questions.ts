@@ -1,5 +1,5 @@
-// Converts the question of a poll to and from its wire form. It shares the field of the run's id, because agents of 0.9 pass a
-// query on to other members, and would drop a field of its own.
+// Converts the question of a poll to and from its wire form. It shares the field of the run's id, because agents of 0.10 ask
+// and answer in this form during a run that survives the upgrade, and would drop another field from a query that they pass on.
 
 import type { Query } from "../core/frame.ts";
 

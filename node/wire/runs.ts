@@ -2,13 +2,13 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun, SkippedRun, UnreadableRun } from "../core/frame.ts";
-import { ACTION_KINDS, type RunControl, type RunRecord, type RunSpec } from "../core/records.ts";
+import { ACTION_KINDS, type RunControl, type RunRecord } from "../core/records.ts";
 import { MAX_UNREADABLE_REASON_LENGTH } from "../core/runs/unreadable-record.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { CEILING_KINDS, lowestOf } from "../plan/schedule/ceilings.ts";
 import { areRampsBounded, MAX_FACTOR, type Ramp, SPAWN_RATES, whyNotScaled } from "../plan/schedule/scaling.ts";
-import { planAtLevel } from "../plan/schedule/vu-placement.ts";
+import { placedPlan } from "../plan/schedule/vu-placement.ts";
 import type { Plan } from "../plan/types.ts";
 import {
   choice,
@@ -31,33 +31,8 @@ import { MAX_PLAN_BYTES, planHash } from "./plan-hash.ts";
 
 const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
 
-const LEVEL_KEY = /^\{"protocolLevel":([1-9]\d{0,5}),/;
-
-/**
- * Adds `protocolLevel` as the first key of a plan document for the wire. The plan's hash then covers the level, and a
- * receiver can drop a run that is too new without parsing the plan.
- */
-export function withLevel(document: string, level: number | undefined): string {
-  return level === undefined ? document : `{"protocolLevel":${level},${document.slice(1)}`;
-}
-
-/** Reverses `withLevel`, and checks the hash. */
-function documentFromWire(wire: Loose): Pick<RunSpec, "document" | "planHash" | "level"> {
-  const sent = text(wire, "document", MAX_PLAN_BYTES);
-  const hash = identifier(wire, "planHash");
-  if (planHash(sent) !== hash) throw invalid("a plan does not match its hash");
-  const key = LEVEL_KEY.exec(sent);
-  if (key === null) return { document: sent, planHash: hash };
-  const level = Number(key[1]);
-  if (level > PROTOCOL_LEVEL) throw new NewerPlan(`a plan needs agents of protocol level ${level}`);
-  const document = `{${sent.slice(key[0].length)}`;
-  return { document, planHash: planHash(document), level };
-}
-
 export function runToWire({ spec, control }: RunRecord): Loose {
-  const { plan: _parsed, refusal: _own, level, ...sent } = spec;
-  const document = withLevel(spec.document, level);
-  const marked = level === undefined ? {} : { document, planHash: planHash(document) };
+  const { plan: _parsed, refusal: _own, ...sent } = spec;
   const stopReason = STOP_REASONS.indexOf(control.stopReason);
   const decisions = control.decisions?.map(decisionToWire);
   const actions = control.actions?.map((one) => ({ ...one, kind: ACTION_KINDS.indexOf(one.kind) }));
@@ -65,7 +40,6 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   const ceilings = control.ceilings?.map((one) => ({ ...one, kind: CEILING_KINDS.indexOf(one.kind) }));
   return {
     ...sent,
-    ...marked,
     control: { ...control, stopReason, decisions, actions, unreadable, ceilings, ...phasesToWire(control) },
   };
 }
@@ -77,7 +51,7 @@ export class UnknownPlan extends LoadswarmError {
   }
 }
 
-/** Thrown for a plan that says that it needs a newer agent. The others know that, and give this agent no share. */
+/** Thrown for a run of a newer release. The others know that, and give this agent no share. */
 export class NewerPlan extends UnknownPlan {}
 
 export function skippedFromWire(wire: Loose, { message: why }: UnknownPlan): SkippedRun {
@@ -94,9 +68,13 @@ export function unreadableFromWire(wire: Loose): UnreadableRun {
 }
 
 export function runFromWire(wire: Loose): RunRecord {
+  const level = count(wire, "level");
+  // This comes first, so that a newer release may change anything else in its runs.
+  if (level > PROTOCOL_LEVEL) throw new NewerPlan("an agent of a newer release has published it");
   const control = controlFromWire(required(wire, "control"));
-  const received = documentFromWire(wire);
-  const plan = planAtLevel(planOf(received.document, received.planHash), received.level);
+  const received = { document: text(wire, "document", MAX_PLAN_BYTES), planHash: identifier(wire, "planHash") };
+  if (planHash(received.document) !== received.planHash) throw invalid("a plan does not match its hash");
+  const plan = placedPlan(planOf(received.document, received.planHash));
   const permit = text(wire, "permit");
   const origins = texts(wire, "origins");
   if (!origins.every((origin) => URL.parse(origin)?.hostname)) throw invalid("an origin of a run is not a URL");
@@ -120,6 +98,7 @@ export function runFromWire(wire: Loose): RunRecord {
       author: identifier(wire, "author"),
       publishedAtMs: timeMs(wire, "publishedAtMs"),
       notAfterMs: timeMs(wire, "notAfterMs"),
+      ...(level > 0 && { level }),
       ...(permit === "" ? {} : { permit }),
       ...(origins.length > 0 && { origins }),
     },

@@ -2,7 +2,6 @@
 
 import type { Reply, Effect, In } from "../../node/core/events.ts";
 import { hash32 } from "../../node/core/view/rings.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import { type MakeMachine, productionCore } from "../agent/inspect.ts";
 import type { World } from "../world/world.ts";
@@ -32,8 +31,7 @@ export class Requests {
   publish(world: World, on: string, plan: Plan, keyHash: string | null, onReply: OnReply): void {
     const planHash = hash32(JSON.stringify(plan), 0).toString(16).padStart(8, "0");
     const token = this.#expect(onReply);
-    const { level } = requiredLevel(plan);
-    world.input(on, { kind: "publish", token, plan, document: "", planHash, keyHash, level });
+    world.input(on, { kind: "publish", token, plan, document: "", planHash, keyHash });
   }
 
   stop(world: World, on: string, run: string, onReply: OnReply): void {

@@ -4,7 +4,6 @@
 import type { Reply, In, SwarmEvent } from "../../node/core/events.ts";
 import type { SwarmMachine } from "../../node/core/machine.ts";
 import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
-import { MIN_PROTOCOL_LEVEL } from "../../node/plan/required-level.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import { Agent } from "../agent/agent.ts";
 import { EPOCH_MS, LocalClock } from "../agent/clock.ts";
@@ -261,7 +260,6 @@ export class World {
       plan,
       document: "",
       planHash: "simulated",
-      level: MIN_PROTOCOL_LEVEL,
       keyHash,
       ...(needsQuorum ? { needsQuorum } : {}),
       ...(joins ? { joins } : {}),

@@ -83,18 +83,6 @@ it("a member stops a run itself if the record of the stop does not arrive", asyn
   assert.equal(other.states.get("known"), "stopped");
 });
 
-it("a member is asked again if its response has lost the unreached members on its way", async () => {
-  const [asked, other] = swarmOf(null, null);
-  other.states.set("unknown", "running");
-  other.unreached = ["cut-off"];
-  const { respond } = other;
-  other.respond = async (bytes) => {
-    other.respond = respond;
-    return Buffer.from(JSON.stringify({ ...JSON.parse(await respond(bytes)), unreached: undefined }));
-  };
-  assert.deepEqual(await asked.pending.stop({}), { stopped: ["unknown"], unreached: ["cut-off"] });
-});
-
 it("a stop through an agent without --publish reaches all that have it, and one records it", async () => {
   const members = swarmOf(null, OWN.document, OWN.document);
   assert.deepEqual(await members[0].pending.stop({}), { stopped: [idAtStart(OWN)], unreached: [] });
@@ -103,7 +91,7 @@ it("a stop through an agent without --publish reaches all that have it, and one 
 
 it("a stop names the member that could not record it, because a later member would start the plan", async () => {
   const [asked, holder] = swarmOf(null, OWN.document);
-  holder.published = { ok: false, needsUpgrade: true };
+  holder.published = { ok: false, needsZones: true };
   assert.deepEqual(await asked.pending.stop({}), { stopped: [], unreached: [holder.name] });
 });
 

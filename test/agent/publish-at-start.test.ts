@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { checkPlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
-import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
+import { KEY_SPENT, NoQuorumError } from "../../node/agent/refusals.ts";
 import { idAtStart, type PlanAtStart, stopBeforeStart } from "../../node/agent/stop-at-start.ts";
 import type { Diagnostic } from "../../node/common/diagnostic.ts";
+import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import "../../node/tools/table.ts";
 
@@ -28,6 +29,7 @@ function agentThatSees(views: readonly (readonly string[])[], faults: readonly D
     member: "me",
     log: { info: () => {}, error: (what: unknown) => errors.push(what) },
     storedStates: async () => [],
+    records: () => [],
     members: () => (left.length > 1 ? left.shift()! : left[0]!).map((id) => ({ id })),
     publish: async (_document: string, key: string | null) => {
       published.push(key);
@@ -49,30 +51,48 @@ describe("a plan given with --publish", () => {
     assert.equal(published.length, 1);
   });
 
-  it("is refused once while an agent is too old for it, even if that agent is first, and published later", async () => {
-    const errors = [];
-    let members = [{ id: "elder", protocolLevel: 0, outdated: true }, { id: "me" }];
-    const faults = [
-      needsUpgrade(
-        ["tags"],
-        Array.from({ length: 300 }, (_, i) => `agent-${100 + i}`),
-      ),
+  it("is published only after an upgrade, with one warning that names the older members", async () => {
+    const { agent, published } = agentThatSees([]);
+    const warnings = [];
+    let members = [
+      { id: "me" },
+      ...Array.from({ length: 300 }, (_, i) => ({ name: `agent-${100 + i}`, outdated: true })),
     ];
-    const agent = {
-      member: "me",
-      log: { info: () => {}, error: (what) => errors.push(what) },
-      storedStates: async () => [],
-      members: () => members,
-      publish: async () => {
-        if (!members[0].outdated) return { ok: true, run: { spec: { id: "p-1" } }, created: true };
-        setTimeout(() => (members = [{ id: "me" }, { id: "you" }]), 10);
-        return { ok: false, faults, needsUpgrade: true };
-      },
+    Object.assign(agent, { members: () => members, runs: () => [] });
+    agent.log.warn = (text) => {
+      warnings.push([text, published.length]);
+      members = [{ id: "me" }, { id: "you" }];
     };
-    assert.equal(await publishAtStart(withParts(agent), planOf(2), new AbortController().signal), "p-1");
-    assert.deepEqual(errors, [{ faults }]);
-    assert.match(faults[0].message, /^300 agents are too old .* uses tags; upgrade agent-100, .*-109 and 290 more /);
+    assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
+    assert.deepEqual([warnings.length, warnings[0][1]], [1, 0]);
+    assert.match(warnings[0][0], /upgrade of agent-100, .*-109 and 290 more$/);
   });
+
+  for (const [change, edit, isPublished] of [
+    ["only its compiled code differs", {}, false],
+    ["a variable differs", { env: { A: "b" } }, true],
+    ["its sources differ", { options: { sourcesHash: "edited" } }, true],
+  ])
+    it(`is ${isPublished ? "published when the last release's run has ended" : "not published again"} if ${change}`, async () => {
+      const scriptOf = (more) => {
+        const script = { bundle: "code", env: { A: "a" }, options: { sourcesHash: "s" }, ...more };
+        const files = { code: { sha256: "0".repeat(64), sizeBytes: 1 } };
+        const scenarios = { s: { executor: "constant-vus", vus: 1, duration: "1m", exec: "default" } };
+        return parsePlan(JSON.stringify({ name: "p", start: { minAgents: 2 }, script, files, scenarios }));
+      };
+      const earlier = scriptOf({ metrics: { ofOlderRelease: "rate" } });
+      const id = idAtStart(earlier);
+      const { agent, published } = agentThatSees([["me", "you"]]);
+      let state = "running";
+      agent.records = () => [{ spec: { ...earlier, id, level: PROTOCOL_LEVEL - 1 } }];
+      agent.runs = () => [{ run: id, state }];
+      agent.log.warn = () => {
+        assert.deepEqual(published, []);
+        state = "finished";
+      };
+      const run = await publishAtStart(agent, scriptOf(edit), new AbortController().signal);
+      assert.deepEqual([run, published.length, state], isPublished ? ["p-1", 1, "finished"] : [id, 0, "finished"]);
+    });
 
   it("gets the same key on every agent, and a different key than other plans", async () => {
     const keys: (string | null)[] = [];

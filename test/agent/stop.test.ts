@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { stopRuns } from "../../node/agent/stop.ts";
-import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { member, membersOf, NOW, plan, runOf } from "../core/support.ts";
 
 const STOP_MS = NOW + 5000;
@@ -25,7 +24,6 @@ async function stop({ which = "r", options = {}, reply, gathers = [], control, o
       member("lost-before", { state: "lost", untilMs: NOW - 1000 }),
     ),
     memberShares: () => view.map((one) => ({ member: one, state: one.id === swarm.unheard ? "unreachable" : "alive" })),
-    levelOf: (id) => (id === swarm.older ? PROTOCOL_LEVEL - 1 : PROTOCOL_LEVEL),
     mayHaveLease: (id) => id === swarm.leaseholder,
     hasQuorum: () => !swarm.isMinority || view.length === 1,
     runs: { all: () => [{ ...run, control: { ...run.control, ...control } }] },
@@ -88,12 +86,9 @@ for (const [name, swarm, unreached] of [
     { ...HELD, successors: [member("next", { predecessors: [{ id: "lost", signature: "" }] })] },
     [],
   ],
-  ["an older member if no summary proves the end", { older: "b", gathers: [{}, { kind: "unknownRun" }] }, ["B"]],
   ["nobody for the sake of another run", { ...REPEATED, which: "other", gathers: [SILENT] }, []],
   ["the members beyond a partition, even if it stops nothing", { ...REPEATED, isMinority: true, unheard: "b" }, ["B"]],
   ["no suspected member that has responded", { unheard: "b" }, []],
-  ["no older member once the reports show the end", { older: "b", gathers: [{}, { ...ENDED, silent: [] }] }, []],
-  ["an older member that responds while the load goes on", { older: "b" }, ["B"]],
 ]) {
   it(`a stop names ${name}`, async () => assert.deepEqual((await stop(swarm)).result.unreached, unreached));
 }

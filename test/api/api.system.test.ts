@@ -221,7 +221,6 @@ describe("runs", () => {
     assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json, {
       stopped: [run],
       unreached: [],
-      outdated: [],
     });
     assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json.stopped, [], "it was stopped already");
     assert.equal((await send("GET", `/api/v1/runs/${run}`)).json.state, "stopped");
@@ -302,7 +301,7 @@ describe("other routes", () => {
       timeZone: timeZoneOf(process.env),
       unreadableRuns: [],
       view: { members: 1 },
-      members: [{ ...one, protocolLevel: 9, outdated: false }],
+      members: [{ ...one, protocolLevel: 10, outdated: false }],
     });
   });
 

@@ -99,7 +99,9 @@ for (const [method, path, status, body] of [
 ] as const) {
   it(`the document lists the response fields of ${method} ${path}`, async () => {
     const operation = paths[path]![method.toLowerCase()]!;
-    assert.deepEqual(namesIn(operation.responses[status]!.content), Object.keys(await send(method, path, body)));
+    // Only a swarm that is being upgraded sends this field.
+    const listed = namesIn(operation.responses[status]!.content).filter((name) => name !== "awaitsUpgradeOf");
+    assert.deepEqual(listed, Object.keys(await send(method, path, body)));
   });
 }
 

@@ -45,7 +45,7 @@ describe("two agents", () => {
       weight: 1,
       share: 0.5,
       api: agents[1]!.apiUrl,
-      protocolLevel: 9,
+      protocolLevel: 10,
       outdated: false,
     });
   });

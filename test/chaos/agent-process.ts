@@ -30,9 +30,7 @@ export interface AgentOptions {
   readonly keyFile: string;
   readonly target: string;
   readonly logFile: string;
-  /** The path of the program to run. The default is this repository's entry point. */
-  readonly main?: string;
-  /** The start of a command line that replaces `main`, and brings its own compile cache. */
+  /** The start of a command line that replaces `MAIN`, and brings its own compile cache. */
   readonly command?: readonly [string, ...string[]];
   readonly readyMs?: number;
   /** Each host runs this many agents in one process, on consecutive ports. `command` must understand `--and`. */
@@ -70,7 +68,7 @@ export class AgentProcess {
     const { host, name } = options;
     const args = argumentsOf(options);
     const log = openSync(options.logFile, "a");
-    const [program, ...first] = options.command ?? [process.execPath, options.main ?? MAIN];
+    const [program, ...first] = options.command ?? [process.execPath, MAIN];
     const cache = options.command === undefined ? { NODE_COMPILE_CACHE: COMPILE_CACHE } : {};
     // NODE_OPTIONS lets a profiler see the agents' functions.
     const { PATH, NODE_OPTIONS } = process.env;

@@ -30,8 +30,6 @@ export interface Run {
 export class Swarm {
   /** The live agents, including paused ones, in the order in which they started. */
   agents: readonly AgentProcess[] = [];
-  /** The program that newly started agents run. If it is undefined, they run this repository's entry point. */
-  main: string | undefined;
   readonly #net: Netns;
   readonly #target: NginxTarget;
   readonly #folder: string;
@@ -143,7 +141,6 @@ export class Swarm {
       keyFile: this.#keyFile,
       target: this.#net.outside,
       logFile: join(logs, `${name}.log`),
-      ...(this.main === undefined ? {} : { main: this.main }),
     });
   }
 }

@@ -138,7 +138,6 @@ const LAYERS: Record<string, string[]> = {
     "packed-buckets.ts sketch.ts",
   ],
   "node/plan": [
-    "required-level.ts",
     "zones.ts",
     "audiences.ts sub-metrics.ts",
     "parse.ts runnable.ts secret-names.ts",

@@ -16,7 +16,6 @@ import { measure } from "../support/measure.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import { longestStallMs } from "../support/stall-detector.ts";
 import { until } from "../support/until.ts";
 
@@ -193,14 +192,5 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
       agents[1].child.kill("SIGTERM");
     });
     assert.equal(summary.agents.reported, 4);
-  });
-
-  const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
-  itNightly("share fixed iterations with an agent of the last release", { skip }, async () => {
-    const old = await start(checkOutRelease(join(folder, "release")));
-    for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
-    await run("mixed", { ...fixed, iterations: 20 }, 240, () => agents[2].child.kill("SIGTERM"));
-    const metrics = await (await fetch(`${old.api}/metrics`)).text();
-    assert.match(metrics, /^loadswarm_requests_total.*mixed.* [1-9]\d*$/m);
   });
 });

@@ -153,29 +153,18 @@ describe("an agent that refuses a run", () => {
   });
 
   it(
-    "is named if it is too old for the plan, and makes the others stop a run that it does not know",
+    "is named if it has an older release, and makes the others stop a run that it does not know",
     { skip },
     async () => {
       const first = await start("first");
-      const run = await publish(first, longPlan({ start: { queue: true } }));
+      const run = await publish(first, longPlan());
       const older = await start("older", first, [], checkOutRelease(join(folder, "too-old")));
       await untilWholeLoad();
-      await untilNamed(first, /left out: older has no share of .*too old/);
+      await untilNamed(first, /left out: older has no share of .*older release/);
       await assertStops(older, run);
       assert.equal((await get(first, `runs/${run}`)).agents.lost, 0);
     },
   );
-
-  it("causes no repeats when an agent of the last release joins, which knows nothing of that", { skip }, async () => {
-    const first = await start("first", null, ["--operators", OLD.operator]);
-    const strict = await start("strict", first, ["--operators", NEW.operator]);
-    const run = await publish(first, longPlan(), ...OLD.signs);
-    await start("older", first, ["--operators", OLD.operator], checkOutRelease(join(folder, "last")));
-    const count = received.length;
-    await until("further requests", () => received.length > count + 90);
-    await assertStops(strict, run);
-    assertOnce();
-  });
 });
 
 describe("the manual's steps", () => {

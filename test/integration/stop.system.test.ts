@@ -177,7 +177,7 @@ const WAYS = {
     kinds: /^Artillery file after/,
     async stop({ run, api }) {
       const response = await fetch(`${api}/api/v1/runs/${run}/stop`, { method: "POST" });
-      assert.deepEqual(await response.json(), { stopped: [run], unreached: [], outdated: [] });
+      assert.deepEqual(await response.json(), { stopped: [run], unreached: [] });
     },
   },
   "a threshold": { agents: 3, kinds: /^k6 script$/, isLocal: true, isThreshold: true, stop: () => {} },
@@ -324,7 +324,7 @@ it("says which agent a stop has not reached", async (t) => {
   silent.kill("SIGSTOP");
   t.after(() => silent.kill("SIGCONT"));
   const response = await fetch(`${cell.api}/api/v1/stop`, { method: "POST" });
-  assert.deepEqual(await response.json(), { stopped: [cell.run], unreached: ["b"], outdated: [] });
+  assert.deepEqual(await response.json(), { stopped: [cell.run], unreached: ["b"] });
 });
 
 it("stops the run when all agents of one test get SIGTERM, as those of a deleted Job do", (t) =>

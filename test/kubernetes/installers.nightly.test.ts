@@ -8,7 +8,7 @@ import { before, type TestContext } from "node:test";
 import { twice } from "../chaos/figures.ts";
 import { ROOT } from "../conventions/repository.ts";
 import { VERSION } from "../docs/version.ts";
-import { RELEASED_COMMIT } from "../support/released-version.ts";
+import { checkOutRelease, RELEASED_COMMIT } from "../support/released-version.ts";
 import { REGISTRY } from "./cluster/address.ts";
 import { setUpCompany } from "./cluster/company.ts";
 import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
@@ -97,7 +97,9 @@ function upgrade(installer: Installer): void {
 
   step("loses no request in an upgrade", async () => {
     const old = await bed.agents(2);
-    assertExact(await bed.during(old, () => installer.upgrade().then(() => replaced(old))));
+    // Only a command of their own release publishes to the old agents.
+    const released = `${process.execPath} ${checkOutRelease(`${bed.cluster.home}/last-release`)}`;
+    assertExact(await bed.during(old, () => installer.upgrade().then(() => replaced(old)), released));
     for (const { image } of await bed.agents(2)) assert.equal(image, `${REGISTRY}/loadswarm:${VERSION}`);
   });
 

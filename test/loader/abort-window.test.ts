@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { overrideAbortWindow } from "../../node/loader/abort-window.ts";
 import { parseOrThrow } from "../../node/loader/files/plan-file.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import "../../node/tools/table.ts";
 
 const documentOf = (...list) => ({
@@ -36,7 +35,6 @@ it("the flag sets the window of each threshold that can take one, and names the 
     plan.thresholds.map(({ windowMs }) => windowMs),
     [undefined, 30_000, undefined, 30_000],
   );
-  assert.deepEqual(requiredLevel(plan).features, ["a threshold with a window"]);
 });
 
 it("the flag is refused if it would change nothing", () =>

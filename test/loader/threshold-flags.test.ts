@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { load } from "../../node/loader/load.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import { secretNames } from "../../node/plan/secret-names.ts";
 import "../../node/tools/table.ts";
 
@@ -21,11 +20,11 @@ it("--threshold adds to the thresholds of a file, with their options", async () 
   assert.deepEqual([tags, delayAbortEvalMs, windowMs], [{ status: "200" }, 5000, 30_000]);
 });
 
-it("a query is a gauge with the aggregations of a trend, and needs agents of this release", async () => {
+it("a query is a gauge with the aggregations of a trend", async () => {
   const options = { prometheus: "http://me:{{ secret.pw }}@127.0.0.1:9/sub/", query: ['a=sum(up{job="b"})'] };
   const { plan } = await load(URL, { ...options, threshold: ["target_a=p(95)>-1"] });
   assert.equal(plan.observe.prometheus.url, "http://127.0.0.1:9/sub");
-  assert.deepEqual([secretNames(plan), requiredLevel(plan).level, plan.thresholds[0].isQueried], [["pw"], 9, true]);
+  assert.deepEqual([secretNames(plan), plan.thresholds[0].isQueried], [["pw"], true]);
 });
 
 for (const [options, message] of [

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
 export const RELEASED_COMMIT = "ee3fc3339bcbdc85642b392e6d31b74096b3817e";
-const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
+const PARTS = ["node", "proto", "sim", "k8s", "examples/target", "package.json"];
 
 /** Returns whether the released commit is in this clone, which it may not be in a shallow one. */
 export function hasReleasedCommit(commit = RELEASED_COMMIT): boolean {

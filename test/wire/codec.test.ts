@@ -52,7 +52,7 @@ describe("an agent with an older schema", () => {
   const old = protobuf
     .parse(`
     syntax = "proto3";
-    message Frame { bool hello = 1; repeated Member members = 2; repeated Run runs = 3; QueryResponse query_response = 6; }
+    message Frame { bool hello = 1; repeated Member members = 2; repeated Run runs = 26; QueryResponse query_response = 6; }
     message Member {
       string id = 1; uint32 incarnation = 2; uint32 state = 3; string name = 4; string zone = 5; repeated string addresses = 6;
       string api = 7; double weight = 8; double from_ms = 9; double until_ms = 10;
@@ -251,7 +251,7 @@ describe("the decoder rejects", () => {
       "a run without a control register",
       (w) =>
         w
-          .uint32((3 << 3) | 2)
+          .uint32((26 << 3) | 2)
           .fork()
           .uint32(10)
           .string("r")

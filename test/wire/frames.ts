@@ -232,7 +232,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
         control: {
           ...STOPPED.control,
           stopReason: "aborted",
-          abort: { cause: "unready", reason: "why", ceiling: true },
+          abort: { cause: "ceiling", reason: "why" },
           ceilings: [
             { kind: "rate", limit: 0.5, agent: "a" },
             { kind: "duration", limit: 60_000, agent: "b" },

@@ -1,4 +1,4 @@
-// Pins the released wire format, so that agents of different versions can share a swarm during an upgrade.
+// Pins the released wire format, so that agents of two releases can share a swarm during an upgrade.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -60,4 +60,5 @@ it("the numbers of removed fields stay reserved", () => {
   const { root } = frameSchema().type;
   assert.deepEqual(root.lookupType("loadswarm.v1.Report").reserved, [[8, 11]]);
   assert.deepEqual(root.lookupType("loadswarm.v1.Part").reserved, [[11, 14]]);
+  assert.deepEqual(root.lookupType("loadswarm.v1.Scenario").reserved, [[9, 9]]);
 });

@@ -7,6 +7,8 @@ import { runInNewContext } from "node:vm";
 import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { Operators } from "../../node/wire/permit.ts";
+import { planHash } from "../../node/wire/plan-hash.ts";
+import { readFrame, writeFrame } from "../../node/wire/schema.ts";
 import { RUN } from "./frames.ts";
 
 it("a plan is parsed once, and is garbage-collected when no run refers to it", async () => {
@@ -29,3 +31,26 @@ it("a run keeps its level, document and hash, and is dropped by an agent of a lo
   const operators = new Operators([], "local", null, () => {});
   assert.deepEqual(decodeFrame(encodeFrame({ runs: [at(PROTOCOL_LEVEL + 1), RUN] }), null, operators).runs, [RUN]);
 });
+
+it("a run of a newer release is dropped whatever else it holds", () => {
+  const frame = writeFrame({ pull: true, runs: [{ id: "r", level: PROTOCOL_LEVEL + 1, control: { stopReason: 99 } }] });
+  assert.deepEqual(decodeFrame(frame, null, new Operators([], "local")), { pull: true });
+});
+
+for (const level of [8, 9])
+  it(`a run of release 0.10 with the level ${level} travels as that release sends it`, () => {
+    const abort = { cause: "ceiling", reason: "too fast" };
+    const run = {
+      spec: { ...RUN.spec, level },
+      control: { ...RUN.control, stopAtMs: 1, stopReason: "aborted", abort },
+    };
+    const bytes = encodeFrame({ runs: [run] });
+    const {
+      runs,
+      lastReleaseRuns: [sent],
+    } = readFrame(bytes);
+    const document = `{"protocolLevel":${level},${RUN.spec.document.slice(1)}`;
+    assert.deepEqual([runs, sent.document, sent.planHash], [[], document, planHash(document)]);
+    assert.deepEqual([sent.control.abort.cause, sent.control.abort.ceiling], [2, true]);
+    assert.deepEqual(decodeFrame(bytes).runs, [run]);
+  });

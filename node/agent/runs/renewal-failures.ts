@@ -36,7 +36,7 @@ export function withOutcomes(setup: PhaseResult): PhaseResult {
   return { ...setup, outcomes: { hashes, isInDoubt } };
 }
 
-/** The outcomes of the setup are unknown if an agent of 0.9 ran it, or if it had too many. */
+/** The outcomes of the setup are unknown if it had too many. */
 export function judged(renewal: PhaseResult, control: Pick<RunControl, "setup" | "renewal"> = {}): PhaseResult {
   const ofSetup = control.setup?.result?.outcomes?.hashes;
   if (ofSetup === undefined || renewal.outcome === "aborted" || renewal.timedOut) return renewal;

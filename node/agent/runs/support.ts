@@ -5,13 +5,11 @@ import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import type { MemberRecord, RunSpec } from "../../core/records.ts";
 import { setupDataOf } from "../../core/runs/renewal-record.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { levelOf, PROTOCOL_LEVEL } from "../../core/view/levels.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { networkOf } from "../../net/network.ts";
-import { PYTHON_PLATFORM } from "../../plan/own-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
@@ -99,11 +97,7 @@ export class RunSupport {
     const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === program);
     const path = tool && this.scripts.programs[program];
     if (path === undefined) return null;
-    const installed = (await tool!.installed?.(path)) ?? {};
-    // Without a platform the command sends only what agents of the previous release can take.
-    const { [PYTHON_PLATFORM]: _platform, ...forOlder } = installed;
-    const members = this.#options.shell.machine.memberShares();
-    return members.some(({ member }) => levelOf(member) < PROTOCOL_LEVEL) ? forOlder : installed;
+    return (await tool!.installed?.(path)) ?? {};
   }
 
   /** Tries a plan's queries once, and returns an error for each that gives no single value. The plan's files must be here. */

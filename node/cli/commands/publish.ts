@@ -7,7 +7,7 @@ import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
-import { endlessWarning, queuedText } from "../../summary/queued.ts";
+import { endlessWarning, waitingText } from "../../summary/queued.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -52,7 +52,8 @@ export async function command(
     const { response, joined } = published;
     if (joined !== null) io.stderr.write(`${joinedText(published)}\n`);
     const endless = endlessWarning(response.queued);
-    if (response.queued?.runsAhead) io.stderr.write(`${printable(`the run is ${queuedText(response.queued)}`)}\n`);
+    if (response.awaitsUpgradeOf ?? response.queued?.runsAhead)
+      io.stderr.write(`${printable(`the run is ${waitingText(response)}`)}\n`);
     if (endless !== null) warn(endless, io);
     const json = JSON.stringify({ ...response, created: joined === null });
     io.stdout.write(`${values.json === "-" ? json : printable(response.run)}\n`);
@@ -67,7 +68,7 @@ export async function command(
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
   note = noteInProgress;
   const published = await publish(client, { ...publication, plan: loaded }, io);
-  const { run, startsAt, members, queued } = published.response;
+  const { run, startsAt, members, queued, awaitsUpgradeOf } = published.response;
   const followed = bounded(swarmSource(client, run, plan.plan.name), io, note);
   if (published.joined !== null) {
     const how = isOwn ? "; following it" : "; following it, and Ctrl-C only detaches";
@@ -76,7 +77,8 @@ export async function command(
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;
-  const whenReady = queued?.runsAhead ? "when its turn comes" : "when the agents are ready";
+  const whenUpgraded = awaitsUpgradeOf ? "when all agents have one release" : "when the agents are ready";
+  const whenReady = queued?.runsAhead ? "when its turn comes" : whenUpgraded;
   const start =
     startsAt ?? (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : whenReady);
   note(printable(`run ${run}: ${agents}, starts ${start}`));

@@ -9,7 +9,7 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
-import { queuedText } from "../../summary/queued.ts";
+import { waitingText } from "../../summary/queued.ts";
 import { allSwarms, askAll, joined, swarmText } from "../follow/all-swarms.ts";
 import type { Invocation } from "../invocation.ts";
 import { checksText } from "../output/checks-text.ts";
@@ -25,7 +25,7 @@ const NO_QUORUM =
 const MAX_LISTED = 20;
 const SHORT_OF_CPU =
   "wait for a core\nThe swarm has stretched its timeouts, so taking over from a lost agent is slower.\n";
-const OUTDATED = "run an older release\nPlans that use newer features are refused until those agents are upgraded.\n";
+const OUTDATED = "run an older release\nNew runs wait until those agents are upgraded.\n";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const { answered, errors } = await askAll(await allSwarms(values, io), async ({ client, to }) => ({
@@ -79,22 +79,22 @@ function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly Run
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
-    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm, queued, owner, target }) => [
-      run,
-      plan,
-      otherSwarm
-        ? `${state} in the other swarm`
-        : state === "running" && swarm.quorum === false
-          ? "running, no quorum"
-          : queued === undefined
-            ? state
-            : queuedText(queued),
-      startsAt ?? "-",
-      factor === 1 ? "-" : `${factor} x`,
-      target ?? "-",
-      owner ?? "-",
-      outcome?.text ?? "-",
-    ]);
+    const rows = listed.map(
+      ({ run, plan, state, startsAt, factor, outcome, otherSwarm, owner, target, ...waiting }) => [
+        run,
+        plan,
+        otherSwarm
+          ? `${state} in the other swarm`
+          : state === "running" && swarm.quorum === false
+            ? "running, no quorum"
+            : (waitingText(waiting) ?? state),
+        startsAt ?? "-",
+        factor === 1 ? "-" : `${factor} x`,
+        target ?? "-",
+        owner ?? "-",
+        outcome?.text ?? "-",
+      ],
+    );
     io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "TARGET", "OWNER", "OUTCOME"], rows));
     if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
   }
@@ -103,8 +103,7 @@ function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly Run
 /** The members and runs are shown even if the checks fail. */
 async function checksOf(client: FailoverClient, io: Io): Promise<{ checks?: Checked }> {
   try {
-    const checks = await fetchChecks({ call: (request) => client.call(request, 0) });
-    return checks === null ? {} : { checks };
+    return { checks: await fetchChecks({ call: (request) => client.call(request, 0) }) };
   } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;
     warn(`the members were not checked: ${error.message}`, io);

@@ -40,7 +40,7 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   const names = [...stopped, ...cancelled.map((job) => `${job} while it was starting`)];
   if (values.json)
     io.stdout.write(
-      `${JSON.stringify({ stopped, unreached: all("unreached"), outdated: [], ...(cancelled.length > 0 && { cancelled }) })}\n`,
+      `${JSON.stringify({ stopped, unreached: all("unreached"), ...(cancelled.length > 0 && { cancelled }) })}\n`,
     );
   else if (names.length > 0) io.stdout.write(`${printable(`stopped ${names.join(", ")}`)}\n`);
   else if (failures.length === 0)

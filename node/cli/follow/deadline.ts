@@ -71,8 +71,8 @@ export class Deadline {
     const { state, phase, durationSeconds, endsWithinSeconds } = summary;
     const last = this.#last;
     const isCountingDown = state === "scheduled" && endsWithinSeconds !== undefined;
-    // The progress says what a queued run waits for.
-    if (summary.queued !== undefined) this.#idleTicks = 0;
+    // The progress says what a run waits for.
+    if ((summary.queued ?? summary.awaitsUpgradeOf) !== undefined) this.#idleTicks = 0;
     const warning = endlessWarning(summary.queued);
     if (warning !== null && warning !== endlessWarning(last?.queued)) this.#note(printable(`warning: ${warning}`));
     if (isCountingDown || last?.durationSeconds !== durationSeconds || last.phase !== phase) this.#idleTicks = 0;

@@ -8,7 +8,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { clipped, widthOf } from "../../summary/columns.ts";
 import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
-import { queuedText } from "../../summary/queued.ts";
+import { waitingText } from "../../summary/queued.ts";
 import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
@@ -113,7 +113,7 @@ class BarProgress implements Progress {
       return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => printable(name).length));
     // Put conditions such as "no quorum" first, because a narrow terminal cuts off the end of the line.
-    const doing = summary.queued ? queuedText(summary.queued) : summary.phase && stateText(summary);
+    const doing = waitingText(summary) ?? (summary.phase && stateText(summary));
     const conditions = [...(doing === undefined ? [] : [doing]), ...conditionsOf(summary)];
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = {
@@ -191,7 +191,7 @@ class LineProgress implements Progress {
     const nowMs = performance.now();
     const conditions = conditionsOf(summary);
     const shortfall = shortfallOf(summary);
-    const waiting = summary.queued && queuedText(summary.queued);
+    const waiting = waitingText(summary);
     const status = [summary.state, waiting, ...conditions, shortfall, periodStatus(summary)].join();
     const everyMs = waiting === undefined ? this.#everyMs : Math.max(this.#everyMs, QUEUED_LINE_MS);
     if (status === this.#lastStatus && nowMs - this.#lastMs < everyMs - EARLY_MS) return;

@@ -3,7 +3,7 @@
 import { h, type VNode } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import type { Status } from "../../common/console-api.ts";
-import type { Queued, Summary } from "../../core/summary-type.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import { causeOf, mainRequestFailure, otherFailuresOf } from "../../summary/failures.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { partTables } from "../../summary/judging/outliers.ts";
@@ -12,7 +12,7 @@ import { followsK6 } from "../../summary/k6-conventions.ts";
 import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { currentPeriod, periodBrief } from "../../summary/periods.ts";
-import { endlessWarning, queuedText } from "../../summary/queued.ts";
+import { endlessWarning, waitingText } from "../../summary/queued.ts";
 import { drawHappenings, drawNotes } from "../../summary/rendering/notes.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
@@ -91,7 +91,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}
       </div>
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
-      {summary.queued && <Waiting queued={summary.queued} />}
+      {waitingText(summary) && <Waiting summary={summary} />}
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
       <dl class="tiles">
         {tilesOf(summary).map((tile) => (
@@ -126,11 +126,11 @@ function CurrentPeriod({ summary }: { summary: Summary }): VNode | null {
   );
 }
 
-function Waiting({ queued }: { queued: Queued }): VNode {
-  const warning = endlessWarning(queued);
+function Waiting({ summary }: { summary: Summary }): VNode {
+  const warning = endlessWarning(summary.queued);
   return (
     <>
-      <Notice>The run is {queuedText(queued)}.</Notice>
+      <Notice>The run is {waitingText(summary)}.</Notice>
       {warning !== null && <Notice tone="warn">{sentence(warning)}</Notice>}
     </>
   );

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import type { Queued } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
 import type { Outcome } from "../../summary/judging/outcome.ts";
-import { queuedText } from "../../summary/queued.ts";
+import { waitingText } from "../../summary/queued.ts";
 import { clock, dateText } from "../../summary/words.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";
@@ -21,6 +21,7 @@ export interface RunEntry {
   readonly factor: number;
   readonly owner?: string;
   readonly queued?: Queued;
+  readonly awaitsUpgradeOf?: string[];
   readonly target?: string;
   readonly outcome?: Outcome;
   readonly durationSeconds?: number;
@@ -35,9 +36,7 @@ const [FIRST_RUNS, MAX_RUNS] = [100, 5000];
 export const isActive = ({ state }: RunEntry): boolean => state === "scheduled" || state === "running";
 
 const outcomeText = (entry: RunEntry): string =>
-  isActive(entry) && entry.factor === 0
-    ? "paused"
-    : (entry.outcome?.text ?? (entry.queued ? queuedText(entry.queued) : entry.state));
+  isActive(entry) && entry.factor === 0 ? "paused" : (entry.outcome?.text ?? waitingText(entry) ?? entry.state);
 
 const COLUMNS: Column<RunEntry>[] = [
   {

@@ -33,7 +33,7 @@ export function phasesOf(
   const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
   const rate = run.control.ceilings?.find(({ kind }) => kind === "rate");
   const ofAnyRun = {
-    ...(abort && { abort }),
+    ...(abort && { abort: abort.cause === "ceiling" ? { ...abort, ceiling: true as const } : abort }),
     ...(unready.length > 0 && { unready }),
     ...(rate && hasUnknownRate(run.spec.plan) && { rateCeiling: { limit: rate.limit, agent: rate.agent } }),
   };
@@ -109,12 +109,13 @@ function attemptOf(
 /** Returns the members that cannot keep the run's record, and therefore never report. */
 export function withoutRecord(run: RunRecord, members: Members): Unready[] {
   const { spec, control } = run;
+  // A run that never starts names the members that it was still waiting for at its end.
   // A record without a level only stands in for one that has not arrived.
   const tooOld = members
-    .during(control.startAtMs ?? spec.publishedAtMs, endAtMs(run))
+    .during(control.startAtMs ?? endAtMs(run) - 1, endAtMs(run))
     .filter((member) => levelOf(member) > 0 && !canRun(member, spec));
   return [
-    ...tooOld.map(({ id }) => ({ member: id, reason: "its release is too old for the plan" })),
+    ...tooOld.map(({ id }) => ({ member: id, reason: "it runs an older release" })),
     ...(control.unreadable ?? []).filter(({ member }) => !tooOld.some(({ id }) => id === member)),
   ];
 }

@@ -18,7 +18,7 @@ import type { MemberId, RunRecord } from "../records.ts";
 import type { Promises } from "../stable-state.ts";
 import { count, has, isEmpty, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
-import { canRead } from "../view/levels.ts";
+import { canRead, outdatedIn } from "../view/levels.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
@@ -146,6 +146,11 @@ export class Agreement {
   /** Returns true if this agent is the only member. */
   isAlone(): boolean {
     return this.isMember() && this.view.size === 1;
+  }
+
+  /** Returns the members that new runs wait for. One that a view has removed counts until that view takes effect. */
+  outdated(nowMs: number): MemberId[] {
+    return outdatedIn(this.view, this.chain.inEffectAt(nowMs));
   }
 
   /** Returns the members that are not excluded and can read the run, in id order. */

@@ -12,9 +12,8 @@ import { amended, endAtMs, hasEnded, isActive, isDraining, startMsOf } from "../
 import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
-import { levelOf } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
-import { CEILINGS_LEVEL, measuredAbort, needsMeasuring } from "./ceilings.ts";
+import { measuredAbort, needsMeasuring } from "./ceilings.ts";
 
 /** For this long after the end, no threshold aborts a run. With less, a run that ends as planned could count as aborted. */
 const FINAL_REPORTS_MS = 1000;
@@ -113,8 +112,7 @@ export class AbortMonitor {
   isMonitor(run: RunId): boolean {
     const record = this.#runs.get(run);
     if (record === undefined) return false;
-    const level = needsMeasuring(record) ? CEILINGS_LEVEL : 0;
-    const ids = this.#membership.agreement.ableMembers(record).flatMap((one) => (levelOf(one) >= level ? one.id : []));
+    const ids = this.#membership.agreement.ableMembers(record).map(({ id }) => id);
     return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#membership.self);
   }
 }

@@ -19,8 +19,6 @@ import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 
-/** Agents below this protocol level do not know the ceilings in a run's record. */
-export const CEILINGS_LEVEL = 9;
 /** A measured rate is the mean of this many seconds. With fewer, VUs that start together would stop a slow run. */
 const RATE_SECONDS = 5;
 /** The VUs must be too many for this many seconds. In a single one, VUs that move between agents may count twice. */
@@ -113,7 +111,6 @@ function cutAtMs(run: RunRecord): number {
   return atMs < endAtMs(run) ? atMs : NEVER;
 }
 
-/** The cause is one that release 0.9 knows, because its agents refuse a frame with any other. */
 function abortedAt(stopAtMs: number, reason: string): Partial<RunControl> {
-  return { stopAtMs, stopReason: "aborted", abort: { cause: "unready", reason, ceiling: true } };
+  return { stopAtMs, stopReason: "aborted", abort: { cause: "ceiling", reason } };
 }

@@ -9,8 +9,8 @@ import type { Step } from "../agreement/lease/timeline.ts";
 import { type Frame, MAX_RECEIPTS } from "../frame.ts";
 import { NEVER, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { zoningOf } from "../membership/run-stripes.ts";
 import type { Heard, Outbox } from "../outbox.ts";
-import { divisionOf } from "../phases/shares.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { idOf, isOpen } from "../runs/decision-record.ts";
@@ -141,7 +141,7 @@ export class Decisions {
     if (decision.misses !== undefined) return decision.misses;
     if (isOverruled(run, decision)) return [];
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
-    const zoning = divisionOf(run.spec, this.#deps.membership.members);
+    const zoning = zoningOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
     // Do not raise the load until a quorum knows of the change, or a member that later takes over might not know of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);

@@ -2,22 +2,22 @@
 
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
-import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
+import { placedPlan } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
 import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { LineageId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
+import type { LineageId, RunControl, RunId, RunRecord } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { nextPlace } from "../runs/queue-record.ts";
 import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
-import { tooOldIn } from "../view/levels.ts";
+import { levelOf } from "../view/levels.ts";
 
-type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" | "missingZones" }>;
+type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "missingZones" }>;
 
 export class Publisher {
   readonly #startLeadMs: number;
@@ -44,7 +44,8 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
-    const { plan, document, planHash, keyHash, permit, level, origins = [] } = input;
+    const { plan, document, planHash, keyHash, permit, origins = [] } = input;
+    const level = levelOf(this.#membership.own());
     // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
@@ -54,8 +55,6 @@ export class Publisher {
     if (known !== undefined) return { kind: "published", run: known, created: false };
     if (this.#runs.isForgotten(id)) return { kind: "keySpent" };
     if (!this.#runs.hasRoomFor(document, nowMs)) return { kind: "tooManyRuns" };
-    const tooOld = tooOldIn(this.#membership.agreement.view, input);
-    if (tooOld.length > 0) return { kind: "needsUpgrade", members: tooOld };
     // A plan that waits for more agents also waits for their zones.
     const zones = this.#membership.agreement.view.size < plan.start.minAgents ? [] : this.#missingZones(plan);
     if (zones.length > 0) return { kind: "missingZones", zones };
@@ -67,20 +66,20 @@ export class Publisher {
       this.#membership.agreement.chain.remembers(this.#membership.self) &&
       nowMs >= this.#mayStartMs();
     const control =
-      isSettled && this.#hasEnoughAgents(input)
+      isSettled && this.#hasItsAgents(plan, nowMs)
         ? firstControl(this.#membership.self, needsPreparation(input) ? null : startAtMs, this.#lineage())
         : firstControl(this.#membership.self, null, null);
     const record: RunRecord = {
       spec: {
         id,
-        plan: planAtLevel(plan, level),
+        plan: placedPlan(plan),
         document,
         planHash,
         author: this.#membership.self,
         publishedAtMs: nowMs,
         notAfterMs: notAfterOf(plan, startAtMs),
         ...(permit === undefined ? {} : { permit }),
-        ...(level === undefined ? {} : { level }),
+        ...(level > 0 && { level }),
         ...(origins.length > 0 && { origins }),
       },
       control: isSettled && plan.start.queue ? { ...control, ...this.#placed(nowMs) } : control,
@@ -168,7 +167,7 @@ export class Publisher {
     if (plan.start.queue && run.control.place === undefined) return this.#placed(nowMs);
     const isWaiting = startAtMs === null;
     // Duplicates that have not started yet are not handled here. Every agent withdraws those in `Assignments`.
-    if (isWaiting ? !this.#hasEnoughAgents(run.spec) : nowMs < startAtMs) return null;
+    if (isWaiting ? !this.#hasItsAgents(plan, nowMs) : nowMs < startAtMs) return null;
     if (this.#runs.duplicateToEnd(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
     // A run that needs preparation, such as files or a setup, gets its start time from phases/director.ts.
@@ -218,10 +217,11 @@ export class Publisher {
     return Math.max(this.#startLeadMs, plan.start.delayMs);
   }
 
-  #hasEnoughAgents(spec: Pick<RunSpec, "plan" | "level">): boolean {
+  /** Returns whether the swarm has enough members, in all of the plan's zones, and all of one release. */
+  #hasItsAgents(plan: Plan, nowMs: number): boolean {
     const { agreement } = this.#membership;
-    const able = agreement.view.size - tooOldIn(agreement.view, spec).length;
-    return able >= spec.plan.start.minAgents && this.#missingZones(spec.plan).length === 0;
+    if (agreement.view.size < plan.start.minAgents || agreement.outdated(nowMs).length > 0) return false;
+    return this.#missingZones(plan).length === 0;
   }
 
   #missingZones(plan: Plan): string[] {

@@ -12,7 +12,6 @@ import type { Results } from "../results/results.ts";
 import { awaitsTurn, byTurn } from "../runs/queue-record.ts";
 import { amended, closedAtMs, isActive } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { tooOldIn } from "../view/levels.ts";
 import type { Assignments } from "./assignments.ts";
 
 export interface Deps {
@@ -62,9 +61,7 @@ export class Queue {
   #isClear(run: RunRecord, nowMs: number): boolean {
     const { runs, membership, results, assignments } = this.#deps;
     if (run.control.place === undefined || runs.aheadOf(run, nowMs).length > 0) return false;
-    // A member of the previous release cannot be asked, so it gets the whole graceful stop.
-    if (tooOldIn(membership.agreement.view, run.spec).length > 0 && this.#closingBefore(run, nowMs).length > 0)
-      return false;
+    if (membership.agreement.outdated(nowMs).length > 0) return false;
     // An engine that never reports its end must not block the queue for good.
     return this.#closingBefore(run, nowMs - PHASE_SLACK_MS).every(
       ({ spec: { id } }) => !assignments.wasAssigned(id) || results.isDone(id, membership.self),

@@ -16,8 +16,6 @@ export interface Zoning {
   readonly stripes: ReadonlyMap<string, Stripe>;
   /** Returns null while the member's record has not arrived. A member that is too old for the run has no zone. */
   zoneOf(member: ViewMember): string | null;
-  /** Returns true if the member sends its usual stripe although others are absent. */
-  ignoresAbsences?(member: ViewMember): boolean;
 }
 
 const ONE_ZONE = "all";
@@ -47,29 +45,6 @@ export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>,
   const present = [...members.keys()].filter((position) => !absent.has(members[position]!.id));
   const byZone = Map.groupBy(present, (position) => zoning.zoneOf(members[position]!));
   return Array.from(zoning.stripes, ([zone, stripe]) => ({ stripe, positions: byZone.get(zone) ?? [] }));
-}
-
-/**
- * Returns each member's part of the load while some are absent. A member that ignores absences keeps its usual stripe, so
- * that nothing is sent twice. The members between two such stripes share what lies there.
- */
-export function stripesWithAbsences(view: AgreedView, absent: ReadonlySet<MemberId>, zoning: Zoning): Stripe[] {
-  const isFixed = (position: number): boolean => zoning.ignoresAbsences?.(view.members[position]!) ?? false;
-  const isAffected = view.ids.some((id) => absent.has(id)) && view.ids.some((_, position) => isFixed(position));
-  if (!isAffected) return stripesIn(view, groupsIn(view, absent, zoning));
-  const zones = groupsIn(view, new Set(), zoning);
-  const usual = stripesIn(view, zones);
-  const rows: number[][] = [];
-  for (const { positions } of zones)
-    for (const [i, position] of positions.entries()) {
-      if (i === 0 || isFixed(position) || isFixed(positions[i - 1]!)) rows.push([]);
-      rows.at(-1)!.push(position);
-    }
-  const groups = rows.map((row) => ({
-    stripe: { low: usual[row[0]!]!.low, width: row.reduce((sum, position) => sum + usual[position]!.width, 0) },
-    positions: row.filter((position) => !absent.has(view.ids[position]!)),
-  }));
-  return stripesIn(view, groups);
 }
 
 /** Returns each member's part of the load, by position in the view. */

@@ -27,7 +27,6 @@ import { cannotRead } from "../runs/unreadable-record.ts";
 import { canRead, canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
-import { isBeyondAbsences } from "./shares.ts";
 
 /** The members' responses to a readiness poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {
@@ -231,9 +230,8 @@ export class Director {
     // Without a preparation, a member is ready a moment after it gets the run, unless it reports a refusal, which is final.
     const isPlain = !needsPreparation(spec);
     const answered = isPlain ? reported : heard;
-    const members = view.members.filter((one) => !isBeyondAbsences(one, spec));
     const known = new Map(control.absences?.map((absence) => [absence.member, absence]));
-    const changed = members.flatMap((one): Absence[] => {
+    const changed = view.members.flatMap((one): Absence[] => {
       const [member, absence] = [one.id, known.get(one.id)];
       const isUnready = !canRead(one, run) || (answered.has(member) && !ready.has(member));
       if (absence === undefined)
@@ -243,7 +241,7 @@ export class Director {
     });
     const isSettled = (one: ViewMember): boolean =>
       ready.has(one.id) || !canRead(one, run) || (isPlain && reported.has(one.id));
-    if (members.every(isSettled)) this.#settledView = view;
+    if (view.members.every(isSettled)) this.#settledView = view;
     if (changed.length === 0) return null;
     const fromMs = Math.min(...changed.map((one) => (one.untilMs === NEVER ? one.fromMs : one.untilMs)));
     const decision = { decidedAtMs: Math.ceil(nowMs), fromMs };

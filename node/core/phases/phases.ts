@@ -17,6 +17,7 @@ import {
   WINDOW_MS,
 } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
+import { zoningOf } from "../membership/run-stripes.ts";
 import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
@@ -36,7 +37,7 @@ import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
 import { Renewer } from "./renewer.ts";
 import { Sequence } from "./sequence.ts";
-import { divisionOf, isBeyondAbsences, isComputable, segmentsWithout } from "./shares.ts";
+import { isComputable, segmentsWithout } from "./shares.ts";
 import { leadAfter } from "./start-lead.ts";
 import { ZoneReport } from "./zone-report.ts";
 
@@ -188,7 +189,7 @@ export class Phases {
   /** Returns this agent's share of a run, or null while it is not ready. `isFirst` is true if the engine knows no earlier one. */
   segmentsOf(run: RunRecord, isFirst: boolean, nowMs: number): Segment[] | null {
     const { agreement, members } = this.#deps.membership;
-    const zoning = divisionOf(run.spec, members);
+    const zoning = zoningOf(run.spec, members);
     if (!agreement.steps().every((step) => isComputable(step, zoning)))
       this.#reassignAtMs = Math.min(this.#reassignAtMs, nowMs + RECORD_POLL_MS);
     if (this.admissions.of(run).state !== "accepted") return null;
@@ -219,7 +220,7 @@ export class Phases {
       readyFromMs,
       agreement,
       sinceMs,
-      divisionOf(spec, members),
+      zoningOf(spec, members),
     );
     const isForgotten = neededMs < known[0]!.fromMs && known[0]!.stripe.width > 0;
     return isForgotten ? [{ fromMs: neededMs, stripe: EMPTY_STRIPE }, ...known] : known;
@@ -372,8 +373,7 @@ export class Phases {
   }
 
   #directorOf(run: RunRecord): MemberId | undefined {
-    const { view } = this.#deps.membership.agreement;
-    return this.#track(run.spec.id).director.first(run, (id) => !isBeyondAbsences(view.memberOf(id)!, run.spec));
+    return this.#track(run.spec.id).director.first(run);
   }
 
   #directs(run: RunRecord, nowMs: number): boolean {

@@ -6,7 +6,6 @@ import type { Membership } from "../membership/membership.ts";
 import type { MemberId, Renewal, RunRecord } from "../records.ts";
 import { neverReady } from "../runs/phase-record.ts";
 import { overdueFromMs, renewalDueMs, setupDataAtMs, withAttempt } from "../runs/renewal-record.ts";
-import { hasOlderMembers } from "../view/levels.ts";
 import type { Director } from "./director.ts";
 import type { Problem } from "./own-problems.ts";
 
@@ -61,14 +60,13 @@ export class Renewer {
 
   /** The agent of an attempt that has passed runs the next one. After any other, the next member in hash order does. */
   #runnerOf(run: RunRecord): MemberId | undefined {
-    const { agreement, members } = this.#membership;
+    const { members } = this.#membership;
     const unready = new Set(neverReady(run));
     const about = {
       zoneOf: (id: MemberId) => members.get(id)?.zone,
       isLeaving: (id: MemberId) => members.get(id)?.state === "left",
     };
-    // An agent of 0.9 renews whenever it is the first in hash order, and never otherwise.
-    const latest = hasOlderMembers(agreement.view) ? undefined : run.control.renewal?.latest;
+    const latest = run.control.renewal?.latest;
     const from = latest && { member: latest.member, skips: latest.result?.outcome !== "passed" };
     return this.#director.runnerOf(run, (id) => !unready.has(id), about, from);
   }

@@ -21,7 +21,6 @@ import type { RunRecord, ScenarioStart } from "../records.ts";
 import type { Results } from "../results/results.ts";
 import { startMsOf } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
-import { hasOlderMembers } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
 import { type Answers, hasAll, Poll } from "./poll.ts";
@@ -74,8 +73,6 @@ export class Sequence {
       if (!isWaiting(one)) return [];
       const proposal = proposalOf(run, scenario);
       if (proposal === undefined) return (isDirector ? this.#awaitEnd(run, scenario, nowMs) : null) ?? [];
-      if (hasOlderMembers(this.#deps.membership.agreement.view))
-        return this.#askAllForVotes(run, proposal, isDirector, nowMs) ?? [];
       if (nowMs < startMsOf(run) + proposal.startTimeMs) return this.#askForVotes(run, proposal, nowMs) ?? [];
       return (isDirector ? this.#replace(run, proposal, nowMs) : null) ?? [];
     });
@@ -108,15 +105,6 @@ export class Sequence {
     const isQuorum = ({ view, yes }: Answers): boolean => view.isQuorum(view.setWhere((id) => yes.has(id)));
     const answers = this.#ask(run, { kind: "vote", scenario, startTimeMs }, isQuorum, nowMs);
     return answers && { ...proposal, isAgreed: true };
-  }
-
-  /** Agents of 0.9 do not remember their votes. So with one of them in the view, all must vote, and no start is replaced. */
-  #askAllForVotes(run: RunRecord, proposal: ScenarioStart, isDirector: boolean, nowMs: number): ScenarioStart | null {
-    const { self, agreement } = this.#deps.membership;
-    const { scenario, startTimeMs, author } = proposal;
-    const asks = agreement.view.has(author) ? author === self : isDirector;
-    const isAgreed = asks && this.#isUnanimous(run, { kind: "vote", scenario, startTimeMs }, nowMs);
-    return isAgreed ? { ...proposal, isAgreed } : null;
   }
 
   #replace(run: RunRecord, proposal: ScenarioStart, nowMs: number): ScenarioStart | null {
@@ -155,7 +143,6 @@ export class Sequence {
   }
 
   #mayVote(run: RunRecord, { scenario, startTimeMs }: ScenarioStart, nowMs: number): boolean {
-    if (hasOlderMembers(this.#deps.membership.agreement.view)) return true;
     const elapsedMs = nowMs - startMsOf(run);
     const votedMs = this.#dependent(scenario).vote?.startTimeMs ?? startTimeMs;
     // A vote binds until its start has passed, so that two proposals cannot both get a quorum.

@@ -6,24 +6,11 @@ import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
 import { assert } from "../assert.ts";
-import type { ViewMember } from "../frame.ts";
 import { NEVER } from "../limits.ts";
-import type { Members } from "../membership/members.ts";
-import { knowsZones, stripesWithAbsences, type Zoning, zoningOf } from "../membership/run-stripes.ts";
-import type { Absence, MemberId, RunSpec } from "../records.ts";
-import { absentAt, needsPreparation } from "../runs/phase-record.ts";
-import { levelOf, PLAIN_ABSENCES_LEVEL } from "../view/levels.ts";
+import { groupsIn, knowsZones, stripesIn, type Zoning } from "../membership/run-stripes.ts";
+import type { Absence, MemberId } from "../records.ts";
+import { absentAt } from "../runs/phase-record.ts";
 import type { AgreedView } from "../view/view.ts";
-
-/** Returns true for an agent of 0.9 in a run that needs no preparation. It neither heeds absences nor says if it refuses. */
-export function isBeyondAbsences(member: ViewMember, spec: RunSpec): boolean {
-  return levelOf(member) < PLAIN_ABSENCES_LEVEL && !needsPreparation(spec);
-}
-
-/** Returns all that the stripes of a run depend on, besides the views and the absences. */
-export function divisionOf(spec: RunSpec, members: Members): Zoning {
-  return { ...zoningOf(spec, members), ignoresAbsences: (member) => isBeyondAbsences(member, spec) };
-}
 
 /**
  * Returns the part of the load of member `self` from `sinceMs` on. It is empty before `readyFromMs` and during `absences`.
@@ -68,7 +55,7 @@ export function isComputable({ view, followed, holders }: Share, zoning: Zoning)
 export function stripesWithout(absent: ReadonlySet<MemberId>, zoning: Zoning): StripeIn {
   const byView = new Map<AgreedView, readonly Stripe[]>();
   return (view, member) => {
-    const stripes = byView.getOrInsertComputed(view, () => stripesWithAbsences(view, absent, zoning));
+    const stripes = byView.getOrInsertComputed(view, () => stripesIn(view, groupsIn(view, absent, zoning)));
     return stripes[view.positionOf(member)] ?? EMPTY_STRIPE;
   };
 }

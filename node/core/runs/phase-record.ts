@@ -14,10 +14,10 @@ const mayUseSecrets = new WeakMap<Plan, boolean>();
  * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown, secrets,
  * the starts of scenarios or its turn. A false match of `secret.` in the text is harmless, because every agent is then ready at once.
  */
-export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
+export function needsPreparation({ plan, document }: Pick<RunSpec, "plan" | "document">): boolean {
   if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined || hasDependents(plan)) return true;
   if (plan.start.queue) return true;
-  return level !== undefined && mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
+  return mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
 }
 
 /**
@@ -61,11 +61,7 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
   const rank = ({ result }: PhaseRecord): number => (result === undefined ? 0 : result.outcome === "passed" ? 2 : 1);
   const order = rank(a) - rank(b) || a.attempt - b.attempt;
   if (order !== 0) return order > 0 ? a : b;
-  // An older agent passes on a result without the fields that it does not know.
-  const known = ({ result }: PhaseRecord): number =>
-    Number(result?.timedOut === true) + Number(result?.outcomes !== undefined);
-  if (attemptText(a) === attemptText(b)) return known(b) > known(a) ? b : a;
-  return attemptText(a) < attemptText(b) ? a : b;
+  return attemptText(a) <= attemptText(b) ? a : b;
 }
 
 type Absences = readonly Absence[] | undefined;

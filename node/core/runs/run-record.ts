@@ -3,7 +3,6 @@
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { ceilingText, lowestOf } from "../../plan/schedule/ceilings.ts";
 import { durationMs, lastStartMs, maxDurationMs } from "../../plan/schedule/duration.ts";
-import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
 import type { RunState } from "../events.ts";
@@ -96,7 +95,7 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
   const textOf = ({ stopReason, abort, crossing }: RunControl): string =>
     `${stopReason} ${abort?.cause} ${abort?.reason} ${crossing?.threshold} ${crossing?.value} ${crossing?.windowMs}`;
-  const isFlagged = ({ abort }: RunControl): boolean => (abort?.exception ?? abort?.ceiling) === true;
+  const isFlagged = ({ abort }: RunControl): boolean => abort?.exception === true;
   if (textOf(a) === textOf(b)) return isFlagged(b) && !isFlagged(a) ? b : a;
   return textOf(a) < textOf(b) ? a : b;
 }
@@ -119,10 +118,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.crossing?.value === b.crossing?.value &&
     a.crossing?.windowMs === b.crossing?.windowMs &&
     a.abort?.exception === b.abort?.exception &&
-    a.abort?.ceiling === b.abort?.ceiling &&
-    a.ceilings?.map(ceilingText).join() === b.ceilings?.map(ceilingText).join() &&
-    a.setup?.result?.timedOut === b.setup?.result?.timedOut &&
-    a.teardown?.result?.timedOut === b.teardown?.result?.timedOut
+    a.ceilings?.map(ceilingText).join() === b.ceilings?.map(ceilingText).join()
   );
 }
 
@@ -233,11 +229,11 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   return a.author <= b.author ? a : b;
 }
 
-/** Merges the specs of two versions of a run. Release 0.9 may give it another level, so that follows the winning control. */
+/** Merges the specs of two versions of a run. If two releases have published it, it belongs to the one that starts it. */
 export function mergeSpecsOf(a: RunRecord, b: RunRecord): RunSpec {
   const spec = mergeSpec(a.spec, b.spec);
   const { level = 0 } = (comesBefore(a.control, b.control) ? a : b).spec;
-  return level === (spec.level ?? 0) ? spec : { ...spec, level, plan: planAtLevel(spec.plan, level) };
+  return level === (spec.level ?? 0) ? spec : { ...spec, level };
 }
 
 /** Returns the next version of a run, in which `author` has made `change`. */

@@ -154,19 +154,15 @@ export class Runs {
   }
 
   #digestsNow(): readonly [number, number] {
-    return (this.#digests ??= this.digestsOf(this.#runs.values()));
-  }
-
-  /** Returns what some runs contribute to `digest` and to `lineageDigest`. */
-  digestsOf(runs: Iterable<RunRecord>): readonly [number, number] {
+    if (this.#digests !== null) return this.#digests;
     let [digest, ours] = [0, 0];
-    for (const run of runs) {
+    for (const run of this.#runs.values()) {
       const { sequence, author, stopAtMs, stopReason } = run.control;
       const rest = phasesText(run.control) + turnText(run.control);
       digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}${rest}`, sequence);
       if (this.isOurs(run)) ours ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
     }
-    return [digest >>> 0, ours];
+    return (this.#digests = [digest >>> 0, ours]);
   }
 
   #isOursOrCeded(run: RunRecord): boolean {

@@ -21,7 +21,7 @@ export function withUnreadable(control: RunControl, a: RunControl, b: RunControl
   return { ...control, unreadable: unreadable.slice(0, MAX_UNREADABLE) };
 }
 
-/** Returns a string that is equal for lists of the same members. No digest covers it, because agents of 0.9 drop the list. */
+/** Returns a string that is equal for lists of the same members. No digest covers it. */
 export function unreadableText({ unreadable = [] }: RunControl): string {
   return unreadable.map(({ member }) => member).join();
 }

@@ -1,17 +1,17 @@
-// Tells which agents can run which plans. Each release that adds plan features has a higher protocol level.
+// Tells which release an agent has, by a number that rises with each release: its protocol level.
+//
+// A run belongs to the release of the agent that published it, and starts only while all members have one release. Agents of
+// the next release carry it on, so it survives an upgrade. An older agent that joins during a run gets no share of it.
 //
 // An agent states its level in the upper bits of its incarnation. The incarnation is signed, and each view lists it, so a
-// member's level is known as soon as the member is. Agents below `MIN_PROTOCOL_LEVEL` are refused (wire/too-old.ts).
+// member's level is known as soon as the member is.
 
 import type { ViewMember } from "../frame.ts";
 import type { MemberId, RunRecord, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
-/** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
-export const PROTOCOL_LEVEL = 9;
-
-/** Agents below this level know of absences only in runs that need preparation. */
-export const PLAIN_ABSENCES_LEVEL = 9;
+/** Each release raises this by one. Release 0.10 has the level 9. */
+export const PROTOCOL_LEVEL = 10;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;
@@ -33,12 +33,9 @@ export function canRead(member: Pick<ViewMember, "id" | "incarnation">, { spec, 
   return canRun(member, spec) && control.unreadable?.some((one) => one.member === member.id) !== true;
 }
 
-/** Returns the members of a view that cannot run a plan. */
-export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
-  return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);
-}
-
-/** Returns true if a member is of the previous release, and may follow its rules in a protocol that has changed since. */
-export function hasOlderMembers(view: AgreedView): boolean {
-  return tooOldIn(view, { level: PROTOCOL_LEVEL }).length > 0;
+/** Returns the members of these views whose release is older than that of another. */
+export function outdatedIn(...views: AgreedView[]): MemberId[] {
+  const members = views.flatMap((view) => view.members);
+  const newest = members.reduce((level, member) => Math.max(level, levelOf(member)), 0);
+  return [...new Set(members.filter((member) => levelOf(member) < newest).map(({ id }) => id))];
 }

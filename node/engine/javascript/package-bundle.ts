@@ -6,11 +6,11 @@ export interface PackageBundle {
   readonly code: string;
   /** Maps the key of each package and each of Node's modules to the name under which the test imports it. */
   readonly names: Readonly<Record<string, string>>;
-  /** Set if the test or one of the packages can send HTTP. Release 0.9 writes this too, and the plan's hash covers it. */
+  /** Set if the test or one of the packages can send HTTP. */
   readonly sendsHttp?: true;
   /**
    * The keys of the packages of which each VU has a copy. A thread loads the others once, and `code` may require those by
-   * their keys. An Artillery processor lacks this list, and so does a script that release 0.9 has compiled.
+   * their keys. An Artillery processor lacks this list.
    */
   readonly copied?: readonly string[];
   /** The globals that the script assigns. Copies look these up at each use, also if they are standard objects. */
@@ -20,12 +20,8 @@ export interface PackageBundle {
 /** Returns what a plan says about its packages, in the options of its script (plan/script-settings.ts). */
 export function optionsOfPackages(bundle: PackageBundle | undefined): Record<string, true> {
   if (bundle === undefined) return {};
-  const { sendsHttp, copied = [] } = bundle;
-  return {
-    usesPackages: true,
-    ...(sendsHttp && { packagesSendHttp: true }),
-    ...(copied.length > 0 && { copiesPackages: true }),
-  };
+  // Nothing reads `packagesSendHttp`. But the id of a run of `agent --publish` covers it, and histories store that id.
+  return { usesPackages: true, ...(bundle.sendsHttp && { packagesSendHttp: true }) };
 }
 
 /** The module with `blockOn`, `handler` and `measure`. */

@@ -109,9 +109,8 @@ export class Packages implements Owner, SocketSite, CopySource {
     return this;
   }
 
-  /** Gives a new VU its copies, until its connections close. Returns null for a script of release 0.9, which has none. */
-  copiesFor(ofScript: Record<string, unknown>, connections: Connections): VuPackages | null {
-    if (this.#bundle.copied === undefined) return null;
+  /** Gives a new VU its copies, until its connections close. */
+  copiesFor(ofScript: Record<string, unknown>, connections: Connections): VuPackages {
     const { keys, release } = this.sharing.admit();
     connections.onClose = release;
     return new VuPackages(this, ofScript, keys);

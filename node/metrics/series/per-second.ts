@@ -2,7 +2,7 @@
 //
 // The intervals of the time series cannot do that, because they last 24 s in a run of four hours. A series for each
 // second would be far too many. So a trend serves as a sparse array: each of its buckets is one slot of time, and its
-// count is the number of events. Such trends merge like any other, also on agents that do not know what they mean.
+// count is the number of events. Such trends merge like any other.
 
 import { INTERNAL_PREFIX, type Series, type SeriesKey, type Tag, type Trend } from "./series.ts";
 import { TREND_BUCKET_OF_ONE, trendSketch, trendValueOf } from "./trend.ts";

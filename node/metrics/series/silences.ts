@@ -22,7 +22,7 @@ export interface SilenceSeries {
   readonly after: string;
   /** This counts the threads that saw such a silence after they had had an answer. */
   readonly threads: string;
-  /** This counts the requests that waited or failed in them. Agents of 0.9 do not record it. */
+  /** This counts the requests that waited or failed in them. */
   readonly requests: string;
 }
 

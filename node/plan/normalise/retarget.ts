@@ -41,8 +41,8 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const targets = [values["target"]].flat().map((target) => valid(readTarget(target)));
   const from = targets.find(({ origin }) => isHttpTarget(origin)) ?? targets[0]!;
   const thresholds = values["thresholds"] as Record<string, unknown[]> | undefined;
-  // Also rewrite the document if a threshold refers to a step whose name has masked credentials. Plans written for
-  // earlier versions then keep their hash.
+  // Also rewrite the document if a threshold refers to a step whose name has masked credentials. The
+  // threshold would otherwise keep those credentials in the plan.
   const namesMasked = selectors.values().some(({ tags }) => names.isMasked(tags["name"] ?? ""));
   if (replacement === null && from.basePath === "" && !namesMasked) return null;
   const move = { from, to: replacement ?? from, isReplaced: replacement !== null };

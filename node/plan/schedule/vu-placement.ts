@@ -11,29 +11,18 @@ import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 import { firstPlaceInZones } from "./zone-stripes.ts";
 
-/** From this level on, a script's scenario with `startAfter` has VUs of its own, as it has when k6 runs the script. */
-export const OWN_VUS_LEVEL = 9;
-
 const placedPlans = new WeakMap<Plan, Plan>();
-const plansWithOwnVus = new WeakMap<Plan, Plan>();
-const parsedPlans = new WeakMap<Plan, Plan>();
 
-/** Returns the plan that a run of this protocol level executes. */
-export function planAtLevel(plan: Plan, level = 0): Plan {
-  const parsed = parsedPlans.get(plan) ?? plan;
-  const base = level < OWN_VUS_LEVEL ? parsed : plansWithOwnVus.getOrInsertComputed(parsed, withOwnVus);
-  const result = placedPlans.getOrInsertComputed(base, withPlaces);
-  parsedPlans.set(result, parsed);
-  return result;
+/** Returns the plan that a run executes. A plan that this has returned stays as it is. */
+export function placedPlan(plan: Plan): Plan {
+  const placed = placedPlans.getOrInsertComputed(plan, () => withPlaces(withOwnVus(plan)));
+  placedPlans.set(placed, placed);
+  return placed;
 }
 
-/** Only a script's VU keeps its variables from one scenario to the next. */
-export function hasScriptDependents(plan: Plan): boolean {
-  return plan.countsAsK6 === true && hasDependents(plan);
-}
-
+/** A script's VU keeps its variables, so a scenario with `startAfter` has VUs of its own, as it has when k6 runs the script. */
 function withOwnVus(plan: Plan): Plan {
-  if (!hasScriptDependents(plan)) return plan;
+  if (plan.countsAsK6 !== true || !hasDependents(plan)) return plan;
   const own = (one: Scenario): Scenario => (one.after ? { ...one, after: { ...one.after, hasOwnVus: true } } : one);
   return { ...plan, scenarios: plan.scenarios.map(own) };
 }

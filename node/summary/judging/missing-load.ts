@@ -101,7 +101,7 @@ export function shortfallsOf(summary: Summary): Reason[] {
   if (isFinished && summary.startedAt === null)
     return because(
       "the run never started",
-      "too few agents joined, or it was queued for a week; see `loadswarm status`",
+      "too few agents joined, an upgrade did not end, or it was queued for a week; see `loadswarm status`",
     );
   const shares = [missedIterations, lostVuTime, starvedVus, unsentRequests]
     .flatMap((find) => find(summary))

@@ -123,7 +123,8 @@ const OF_EXIT_CODES: readonly Rule[] = [
   {
     ...ownError("not started", EXIT.invalid),
     when: "No agent could run the plan, most did not get its files within ten minutes, or it is above a ceiling.",
-    find: (one) => (one.abort?.cause === "unready" && !wasStoppedAtCeiling(one) ? [one.abort.reason] : []),
+    find: (one) =>
+      (one.abort?.cause === "unready" || one.abort?.ceiling) && !wasStoppedAtCeiling(one) ? [one.abort.reason] : [],
     explains: EVERYTHING,
   },
   {

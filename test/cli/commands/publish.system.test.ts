@@ -33,9 +33,8 @@ const LOST = { status: 502, body: "a proxy lost the response" };
 const RUNNING = [{ run: "r1", state: "running" }];
 
 const ROWS = [
-  ["a new run on an older agent", [], [published()], true],
+  ["a new run", [], [published(true)], true],
   ["its own run after a lost response", [], [LOST, published(false)], true],
-  ["a run that an older agent already had", RUNNING, [published()], false],
   ["an existing run after a lost response", RUNNING, [LOST, published(false)], false],
   ["a run that was published a moment earlier", [], [published(false)], false],
 ] as const;

@@ -19,7 +19,7 @@ it("fails and names the agents that have not confirmed the stop", async (t) => {
     [["r1"], "stopped r1\n"],
     [[], ""],
   ]) {
-    agent.override = { status: 200, body: { stopped, unreached: ["b", "c"], outdated: [] } };
+    agent.override = { status: 200, body: { stopped, unreached: ["b", "c"] } };
     const { code, out, err } = await runCli(["stop", "--all", "--to", agent.url]);
     assert.deepEqual([code, out], [112, expected]);
     assert.match(err, /may still be sending load: b, c\n/);
@@ -28,7 +28,7 @@ it("fails and names the agents that have not confirmed the stop", async (t) => {
 
 it("fails for one unconfirmed agent of a named run too, whatever the flags", async (t) => {
   const agent = await new FakeAgent().start(t);
-  agent.override = { status: 200, body: { stopped: ["r1"], unreached: ["b"], outdated: [] } };
+  agent.override = { status: 200, body: { stopped: ["r1"], unreached: ["b"] } };
   const { code, out } = await runCli(["stop", "r1", "--json", "--to", agent.url]);
   assert.deepEqual([code, JSON.parse(out)], [112, agent.override.body]);
   assert.equal((await runCli(["stop", "r1", "--graceful", "--to", agent.url])).code, 112);

@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, it } from "node:test";
-import { KEY_REUSED, needsUpgrade } from "../../../node/agent/refusals.ts";
+import { KEY_REUSED } from "../../../node/agent/refusals.ts";
 import { startAgent } from "../../../node/api/start.ts";
 import { withAdditions } from "../../../node/cli/publish/plan-additions.ts";
 import { publishPlan } from "../../../node/cli/publish/publish-plan.ts";
@@ -70,23 +70,14 @@ it("a test is not published without its packages if the agent fails to list its 
   assert.equal(await withAdditions(refusing(400), loaded, undefined, {}, assert.fail), loaded);
 });
 
-for (const [release, protocolLevel, source, message] of [
-  ["0.8", 7, "export default () => {};", /too old to share a run with this release; upgrade old /],
-  [
-    "0.9",
-    8,
-    'export const options = { thresholds: { "http_reqs{call:a}": ["count>0"] } }; export default () => fetch("http://127.0.0.1:9");',
-    /too old for this plan, which uses a threshold on the tag call.*upgrade old /,
-  ],
-])
-  it(`an agent of release ${release} is not given a script that it would accept and run wrongly`, async (t) => {
-    const [self] = served.agent.members();
-    t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel }]);
-    const publish = t.mock.method(served.agent.commands, "publish");
-    const { code, err } = await runCli(["publish", write("old.js", source), "--to", served.apiUrl]);
-    assert.match(err, message);
-    assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
-  });
+it("a swarm of an older release is not given a script, which it could accept and run wrongly", async (t) => {
+  const [self] = served.agent.members();
+  t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel: self.protocolLevel - 1 }]);
+  const publish = t.mock.method(served.agent.commands, "publish");
+  const { code, err } = await runCli(["publish", write("old.js", "export default () => {};"), "--to", served.apiUrl]);
+  assert.match(err, /older release than this command; upgrade old,/);
+  assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
+});
 
 it("a large file is uploaded only if the agent lacks it", async (t) => {
   const client = new FailoverClient([served.apiUrl]);
@@ -109,7 +100,6 @@ it("a large file is uploaded only if the agent lacks it", async (t) => {
 });
 
 for (const [why, refusal, advises] of [
-  ["too old", { faults: [needsUpgrade(["k6/x/sse"], ["old"])], needsUpgrade: true }, false],
   ["another plan", { faults: [KEY_REUSED] }, false],
   ["no scripts", { faults: [{ ...KEY_REUSED, message: "it runs no scripts" }] }, true],
 ])

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { windowOf } from "../../../node/core/limits.ts";
-import { segmentsWithout, stripesWithout } from "../../../node/core/phases/shares.ts";
+import { segmentsWithout } from "../../../node/core/phases/shares.ts";
 import { firstIncarnation } from "../../../node/core/view/levels.ts";
 import { AgreedView } from "../../../node/core/view/view.ts";
 import { stripeAt } from "../../../node/plan/schedule/schedule.ts";
@@ -66,14 +66,4 @@ describe("the shares of a run", () => {
     const views = [view(1, OLD, "acd"), view(2, NOW, "ab")];
     assert.deepEqual(parts("a", views, [absent("c"), absent("d")], [-1, 0], { holders: ["c", "d"] }), [100, 50]);
   });
-});
-
-it("a member that ignores absences keeps its stripe, and the others send none of it", () => {
-  const five = view(1, NOW, "abcde");
-  const zoning = { ...ONE_ZONE, ignoresAbsences: ({ id }) => id === "c" };
-  const stripeIn = stripesWithout(new Set("ad"), zoning);
-  const [a, b, c, d, e] = [..."abcde"].map((id) => stripeIn(five, id));
-  assert.deepEqual(c, five.stripeOf("c"));
-  assert.deepEqual([a.width, d.width], [0, 0]);
-  assert.deepEqual([b.low, b.low + b.width, e.low, e.low + e.width], [0, c.low, c.low + c.width, CIRCLE]);
 });

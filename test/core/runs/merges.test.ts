@@ -49,13 +49,7 @@ it("keeps the earliest start and the earliest end of an absence", () => {
 for (const phase of ["setup", "teardown"]) {
   it(`prefers a ${phase} that passed, then one that ended, then the later attempt`, () => {
     const of = (attempt, result) => ({ [phase]: { attempt, member: "a", beganAtMs: NOW, result } });
-    const ranked = [
-      of(1, { outcome: "passed" }),
-      of(2, { outcome: "failed", timedOut: true }),
-      of(2, { outcome: "failed" }),
-      of(4),
-      of(3),
-    ];
+    const ranked = [of(1, { outcome: "passed" }), of(2, { outcome: "failed" }), of(4), of(3)];
     for (let i = 1; i < ranked.length; i++)
       assert.deepEqual(mergedOf(ranked[i - 1], ranked[i])[phase], ranked[i - 1][phase]);
   });

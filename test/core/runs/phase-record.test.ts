@@ -7,7 +7,7 @@ import { inBatches } from "../../../node/core/runs/batches.ts";
 import { firstControl, mergeControl } from "../../../node/core/runs/run-record.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
-import { planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
+import { placedPlan } from "../../../node/plan/schedule/vu-placement.ts";
 import "../../../node/tools/table.ts";
 import { decodeFrame, encodeFrame, MAX_FRAME_BYTES } from "../../../node/wire/codec.ts";
 import { planHash } from "../../../node/wire/plan-hash.ts";
@@ -18,7 +18,6 @@ function randomPhase(random, data) {
   const attempt = { attempt: 1 + random.below(2), member: random.pick(["a", "b"]), beganAtMs: NOW };
   const outcome = random.pick([null, "passed", "failed"]);
   const result = { outcome, endedAtMs: NOW + 1, data: data && attempt.member, error: "" };
-  if (outcome === "failed" && random.below(2)) result.timedOut = true;
   return outcome === null ? attempt : { ...attempt, result };
 }
 
@@ -90,7 +89,7 @@ describe("the phases of a run", () => {
       "name: p\ntarget: http://127.0.0.1:1\nscenarios: { s: { executor: constant-vus, vus: 1, duration: 1s, flow: [{ get: / }] }, " +
         "t: { executor: constant-vus, vus: 1, duration: 1s, startAfter: s, flow: [{ get: / }] } }",
     );
-    const spec = { ...runOf(planAtLevel(parsed), null).spec, document, planHash: planHash(document) };
+    const spec = { ...runOf(placedPlan(parsed), null).spec, document, planHash: planHash(document) };
     const random = new Random(2);
     const more = { unready: [{ member: "a", reason: "no files" }], refusals: [{ member: "a", target: 0, host: "h" }] };
     const points = [point(0, 1), { ...point(1, 1), vus: 3, targetCpu: 0, targetMemory: 5e9 }];

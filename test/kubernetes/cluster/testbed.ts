@@ -145,11 +145,17 @@ export class Testbed {
    * Publishes a run without an end, and calls `change` once these agents carry it. `change` returns the agents that
    * should carry it afterwards, and when they do, the run is stopped. One `loadswarm publish` follows it all along.
    */
-  async during(agents: readonly Agent[], change: () => Promise<readonly Agent[]>): Promise<Ended> {
+  async during(
+    agents: readonly Agent[],
+    change: () => Promise<readonly Agent[]>,
+    program = "loadswarm",
+  ): Promise<Ended> {
     // A node that was silent can still retransmit a request of the run before.
     const earlier = this.target.runs();
     this.target.clearLog();
-    const ended = this.follow(documented("loadswarm publish plan.yaml --to k8s://loadswarm"));
+    const ended = this.follow(
+      documented("loadswarm publish plan.yaml --to k8s://loadswarm").replace("loadswarm", program),
+    );
     const endedEarly = ended.then(({ stdout, stderr }) => assert.fail(`publish ended early:\n${stderr}${stdout}`));
     const changed = (async () => {
       const isNew = (id: string): boolean => !earlier.includes(id);

@@ -1,13 +1,9 @@
 // Tests base paths and --target in the canonical document, which agents of the last release must also understand.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { type ParseOptions, parsePlan } from "../../../node/plan/parse.ts";
 import type { Plan } from "../../../node/plan/types.ts";
-import { hasReleasedCommit, importReleasedParser } from "../../support/released-version.ts";
 import { errorsOf, meaningOf, plan } from "../plan-text.ts";
 
 const [OLD, NEW] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
@@ -46,24 +42,6 @@ test("a base path and a replaced target become part of the steps", () => {
     assert.deepEqual(stepsOf(parsed.plan), steps);
     assert.deepEqual(meaningOf(parsePlan(parsed.document)), meaningOf(parsed));
   }
-});
-
-test("the last release reads the same plan from such a document", { skip: !hasReleasedCommit() }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "loadswarm-retarget-"));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const released = await importReleasedParser(join(folder, "release"));
-  for (const [text, options] of CASES) {
-    const parsed = parsePlan(text, options);
-    assert.ok(parsed.ok);
-    const old = released.parsePlan(parsed.document);
-    assert.ok(old.ok, JSON.stringify(old));
-    assert.deepEqual(
-      [old.document, stepsOf(old.plan), old.plan.thresholds],
-      [parsed.document, stepsOf(parsed.plan), parsed.plan.thresholds],
-    );
-  }
-  const unchanged = planOf(`${OLD}/`, [{ get: "/?key=k" }], "GET /?key=k");
-  assert.equal((parsePlan(unchanged) as { document: string }).document, released.parsePlan(unchanged).document);
 });
 
 test("a path that could not be a base path is an error", () => {

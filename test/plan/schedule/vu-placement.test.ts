@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { curveOf } from "../../../node/plan/schedule/curve.ts";
 import { cut, ownedBelow, owns } from "../../../node/plan/schedule/stripe.ts";
 import { vuIdsOf } from "../../../node/plan/schedule/vu-ids.ts";
-import { planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
+import { placedPlan } from "../../../node/plan/schedule/vu-placement.ts";
 import { turnsOf, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
 import { stripesOfZones } from "../../../node/plan/schedule/zone-stripes.ts";
 import { planOf, rate, scenario } from "../../engine/support.ts";
@@ -13,7 +13,7 @@ import { planOf, rate, scenario } from "../../engine/support.ts";
 const vus = (count, more) => scenario({ kind: "constant-vus", vus: count, durationMs: 1000 }, [], more);
 const arrivals = (maxVUs, preAllocatedVUs) => scenario({ ...rate(1, 1, 1000, maxVUs), preAllocatedVUs }, []);
 const planWith = (...scenarios) => planOf("http://127.0.0.1", ...scenarios);
-const placed = (plan) => planAtLevel(plan);
+const placed = (plan) => placedPlan(plan);
 const placesOf = (plan) => placed(plan).scenarios.map(({ firstPlace }) => firstPlace);
 
 test("a scenario's places follow the initial VUs of those that run beside it", () => {
@@ -29,14 +29,14 @@ test("a plan is placed once", () => {
   assert.equal(placed(placed(plan)), placed(plan));
 });
 
-test("the level changes neither scenarios that share their places nor a single scenario, except to divide a plan's maxVUs", () => {
+test("placing changes neither scenarios that share their places nor a single scenario, except to divide a plan's maxVUs", () => {
   for (const plan of [planWith(vus(3)), planWith(arrivals(5, 2)), { ...planWith(vus(1), vus(1)), sharesPlaces: true }])
     assert.equal(placed(plan), plan);
   const plan = planWith(arrivals(5));
   assert.deepEqual([turnsOf(plan, 0), turnsOf(placed(plan), 0).vus], [null, 5]);
 });
 
-test("spare VUs get their ids after all initial ones, unless an older agent shares the run", () => {
+test("spare VUs get their ids after all initial ones", () => {
   const plan = planWith(arrivals(3, 1), arrivals(3, 2), vus(3));
   // The fourth VU of each scenario is beyond the plan.
   const idsIn = (one) => [0, 1, 2].map((index) => [0, 1, 2, 3].map(vuIdsOf(one, index)).join(" "));
@@ -44,7 +44,7 @@ test("spare VUs get their ids after all initial ones, unless an older agent shar
   assert.deepEqual(idsIn(plan), ["1 2 3 10", "4 5 6 11", "7 8 9 12"]);
 });
 
-test("a scenario that is written first but starts later reuses ids and places, unless an older agent shares the run", () => {
+test("a scenario that is written first but starts later reuses ids and places", () => {
   const at = (startTimeMs, count) => vus(count, { startTimeMs, gracefulStopMs: 0 });
   const plan = planWith(at(0, 1), at(1700, 1), at(1000, 1), at(500, 1));
   const idsIn = (one) => [0, 1, 2, 3].map((index) => vuIdsOf(one, index)(0)).join(" ");

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NOT_AFTER_GRACE_MS } from "../../../node/core/limits.ts";
 import { SwarmMachine } from "../../../node/core/machine.ts";
 import { PROTOCOL_LEVEL } from "../../../node/core/view/levels.ts";
-import { MIN_PROTOCOL_LEVEL } from "../../../node/plan/required-level.ts";
 import { vuFindings } from "../../../sim/checks/vus.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
@@ -63,36 +63,9 @@ for (const [name, executor, iterations, more] of [
     else assert.equal(target.timesMs.length, SCENARIOS * iterations);
   });
 
-for (const level of [MIN_PROTOCOL_LEVEL, PROTOCOL_LEVEL])
-  for (const when of ["before", "after"])
-    test(`all agents place VUs alike if one of level ${level} joins ${when} the run is published`, () => {
-      const levels = [MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL, level];
-      const world = new World(1, {
-        make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),
-      });
-      const [first] = [world.join(), world.join()];
-      if (when === "before") world.join();
-      world.runFor(4000);
-      let run;
-      const plan = {
-        ...planOf({ kind: "per-vu-iterations", ...FIXED, iterations: 1 }),
-        start: { minAgents: 3, delayMs: 0 },
-      };
-      world.publish(first, plan, (reply) => (run = reply.run.spec.id));
-      world.runFor(1000);
-      if (when === "after") world.join();
-      world.runFor(6000);
-      for (const id of world.living()) {
-        const { spec } = world.agent(id).runs.get(run);
-        const found = [spec.level === MIN_PROTOCOL_LEVEL, spec.plan.scenarios[1].firstPlace];
-        assert.deepEqual(found, [true, 1]);
-      }
-      assert.deepEqual([world.target.timesMs.length, world.target.duplicates], [SCENARIOS, 0]);
-    });
-
 for (const executor of [CONSTANT, RATE])
   test(`${executor.kind}: an older agent that joins during the run takes no load away`, () => {
-    const levels = [MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL, MIN_PROTOCOL_LEVEL - 1];
+    const levels = [PROTOCOL_LEVEL, PROTOCOL_LEVEL, PROTOCOL_LEVEL - 1];
     const world = new World(1, {
       threading: { threads: 1, iterationMs: [ITERATION_MS] },
       make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),
@@ -108,3 +81,18 @@ for (const executor of [CONSTANT, RATE])
     const { iterations, agents } = world.summary(first, run).summary;
     assert.deepEqual([world.target.timesMs.length, iterations.started, agents.lost], [planned, planned, 0]);
   });
+
+test("a run whose upgrade never ends sends nothing, and its summary names the member that has held it up", () => {
+  const levels = [PROTOCOL_LEVEL, PROTOCOL_LEVEL - 1];
+  const world = new World(1, {
+    make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),
+  });
+  const [fresh, old] = [world.join(), world.join()];
+  world.runFor(4000);
+  let run;
+  world.publish(fresh, BASE, (reply) => (run = reply.run.spec.id));
+  world.runFor(NOT_AFTER_GRACE_MS + 30_000);
+  const { state, startedAt, unready } = world.summary(fresh, run).summary;
+  assert.deepEqual([state, startedAt, world.target.timesMs.length], ["finished", null, 0]);
+  assert.deepEqual(unready, [{ agent: old, reason: "it runs an older release" }]);
+});

@@ -8,7 +8,7 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { durationMs, minDurationMs } from "../../../node/plan/schedule/duration.ts";
 import { poolsOf } from "../../../node/plan/schedule/pools.ts";
 import { whyNotScaled } from "../../../node/plan/schedule/scaling.ts";
-import { planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
+import { placedPlan } from "../../../node/plan/schedule/vu-placement.ts";
 import { vusNow } from "../../../node/plan/schedule/vu-time.ts";
 import { WRITES_FILES } from "../../../node/tools/jmeter/plan/types.ts";
 
@@ -61,7 +61,7 @@ it("--late-limit reaches JMeter, and needs an Open Model group", () => {
 
 it("groups get places of their own, unless they may need the same JVM", () => {
   const secondPlaceOf = (more) =>
-    planAtLevel(parsed([group({ loops: 1 }), group({ loops: 1 })], more).plan).scenarios[1].firstPlace ?? 0;
+    placedPlan(parsed([group({ loops: 1 }), group({ loops: 1 })], more).plan).scenarios[1].firstPlace ?? 0;
   const settings = [{}, { serial: true }, { sharesValues: true }, { acceptsLocal: true }, { args: [WRITES_FILES] }];
   assert.deepEqual(settings.map(secondPlaceOf), [4, 0, 0, 0, 0]);
 });

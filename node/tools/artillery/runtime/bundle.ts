@@ -13,7 +13,7 @@ export const COMPUTING_MODULES: readonly string[] =
 
 /**
  * A package that imports only these further modules stays in the processor's bundle and gets the real ones. Most such
- * packages never use them, as dotenv does not use `os`, and so run on agents of the previous release too.
+ * packages never use them, as dotenv does not use `os`, and so need no sandbox for packages.
  */
 export const HARMLESS_MODULES: readonly string[] =
   "async_hooks constants diagnostics_channel os perf_hooks punycode readline string_decoder tty".split(" ");

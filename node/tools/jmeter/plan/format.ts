@@ -104,7 +104,7 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   };
 }
 
-/** The limit is a property that Starts.java reads, because agents of the last release would refuse a new key. */
+/** The limit is a property that Starts.java reads. */
 function setLateLimit(document: Record<string, unknown>, limitMs: number): boolean {
   const written = document["jmeter"] as Partial<JmeterSettings> & Pick<JmeterSettings, "layout">;
   if (written.layout.groups.every(({ arrivals }) => arrivals === undefined)) return false;

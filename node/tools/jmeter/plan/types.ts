@@ -28,7 +28,7 @@ export type Feature = keyof typeof FEATURES;
 /** In `args`, this stands for the folder of the run's files. */
 export const ROOT = "${loadswarm.root}";
 
-/** In `args`, this says that one thread group may read what another writes. Agents of 0.9 look for it there. */
+/** In `args`, this says that one thread group may read what another writes. */
 export const WRITES_FILES = "-Jloadswarm.writesFiles=true";
 
 /** In `args`, this precedes the jars that did not travel because one agent had them. A slash separates their names. */

@@ -10,7 +10,6 @@ import { findPython } from "../../../engine/programs/find-python.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { LoadedLocustfile } from "../loader/plan.ts";
 import { settingsOf } from "../plan/types.ts";
-import { LOGS_OUTPUT } from "../plan/variables.ts";
 import { Letters } from "./letters.ts";
 import { LocustMain, type MasterJob } from "./locust-main.ts";
 import { Reporter } from "./reporter.ts";
@@ -44,7 +43,7 @@ export async function withMaster<L extends LoadedLocustfile>(
 
 /** Lets the only process of a run fire `quitting`, whose listeners may set the exit code. */
 function withQuitting<L extends LoadedLocustfile>(loaded: L): L {
-  return withSettings(loaded, { quitting: true, env: { ...settingsOf(loaded.plan).env, [LOGS_OUTPUT]: "1" } });
+  return withSettings(loaded, { quitting: true, logsOutput: true });
 }
 
 function withSettings<L extends LoadedLocustfile>(loaded: L, settings: object): L {

@@ -157,7 +157,7 @@ function checkLacking(
   );
   if (lacking.length === 0) return;
   const compiled = lacking.filter(({ state, reason }) => state === "compiled" && reason === null).map(titleOf);
-  const none = "the agents lack compiled packages, which travel neither in a Job nor to a swarm with agents of 0.9";
+  const none = "the agents lack compiled packages, which cannot travel in a Job";
   const explained = lacking.filter(({ reason }) => reason !== null);
   const reasons = Map.groupBy(explained, ({ reason }) => reason);
   const problems = [

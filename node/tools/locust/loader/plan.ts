@@ -8,7 +8,7 @@ import { commonFolder, filesIn, withProjectFiles } from "../../../loader/files/p
 import { includedVariables, picked, systemVariables } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { MASTER_KINDS } from "../plan/types.ts";
-import { mayTravel, REPLACEABLE, RETURNS_FILES } from "../plan/variables.ts";
+import { mayTravel, REPLACEABLE } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 import { withPackages } from "./packages.ts";
@@ -51,9 +51,9 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
     ...(shell && variablesOf(inspection, shell, written)),
     ...(shell && picked(systemVariables(shell), includedVariables(options, shell))),
     ...written.env,
-    ...(returnsFiles && { [RETURNS_FILES]: "1" }),
   };
   const locust = {
+    ...(returnsFiles && { returnsFiles }),
     ...written,
     ...(Object.keys(env).length > 0 && { env }),
     file: locustfiles.map(nameOf),

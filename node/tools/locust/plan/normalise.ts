@@ -6,14 +6,16 @@ import { FOREVER, FOREVER_MS } from "../../../plan/syntax/forever.ts";
 import { formatDuration, ms } from "../../../plan/syntax/units.ts";
 import { executorOf, LOCUST_SCENARIO } from "./ramp.ts";
 import type { LocustPlan, LocustSettings, UsersChange } from "./types.ts";
-import { RETURNS_FILES } from "./variables.ts";
 
 /** After the stop timeout, `on_stop` and the `test_stop` listeners get this long before the process is killed. */
 const CLOSING_MS = 30_000;
 
 type Copied = "cwd" | "pythonPath" | "classes" | "tags" | "excludeTags" | "users" | "spawnRate" | "resetStats";
 type Written = Partial<
-  Pick<LocustSettings, Copied | "quitting" | "master" | "host" | "processes" | "logLevel" | "options">
+  Pick<
+    LocustSettings,
+    Copied | "quitting" | "logsOutput" | "returnsFiles" | "master" | "host" | "processes" | "logLevel" | "options"
+  >
 > & {
   readonly file: string | readonly string[];
   readonly duration?: unknown;
@@ -46,6 +48,9 @@ export function readLocust(
     stopTimeoutMs: ms(written.stopTimeout, 0),
     resetStats: written.resetStats ?? false,
     quitting: written.quitting ?? false,
+    ...(written.logsOutput && { logsOutput: true }),
+    // A run of release 0.10, which may be going on during an upgrade, says this with a variable.
+    ...((written.returnsFiles ?? "LOADSWARM_RETURNS_FILES" in (written.env ?? {})) && { returnsFiles: true }),
     ...(written.master !== undefined && { master: written.master }),
     processes: written.processes ?? null,
     logLevel: written.logLevel ?? "INFO",
@@ -65,7 +70,7 @@ export function readLocust(
   return {
     locust,
     hasLiveVus: shape === "live",
-    hasMessages: written.master !== undefined || RETURNS_FILES in locust.env,
+    hasMessages: written.master !== undefined || locust.returnsFiles === true,
     waitsForCommand: written.master !== undefined,
     scenarios: [{ name: LOCUST_SCENARIO, executor, startTimeMs: 0, gracefulStopMs, flow: [] }],
   };

@@ -107,6 +107,12 @@ export const LOCUST = struct("A locustfile, which real Locust runs. The plan the
   quitting: optional(
     flag("If true, each Python process fires `quitting` itself. The publishing command fills this in."),
   ),
+  logsOutput: optional(
+    flag("If true, what a single process prints goes to the log. The publishing command fills this in."),
+  ),
+  returnsFiles: optional(
+    flag("If true, the files that the test writes go to the publishing command, which fills this in."),
+  ),
   hasTotals: optional(flag("Has no effect. Earlier releases wrote it.")),
   master: optional(
     oneOf(MASTER_KINDS, "What the file expects of the command as its master. The publishing command fills this in."),

@@ -50,6 +50,10 @@ export interface LocustSettings {
   readonly resetStats: boolean;
   /** If true, each process fires Locust's `quitting` event with its own statistics. Otherwise the CLI command fires it. */
   readonly quitting?: boolean;
+  /** If true, what a single process prints stays in the log, because the command needs stdout. */
+  readonly logsOutput?: boolean;
+  /** If true, a command takes the files that the test writes. */
+  readonly returnsFiles?: boolean;
   /** If this is set, the processes are workers, and the command that follows the run is their master. */
   readonly master?: MasterKind;
   /** The number of processes on each agent: -1 for as many as the agent allows, or null to let the agent decide. */

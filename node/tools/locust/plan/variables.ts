@@ -8,13 +8,6 @@ type Variables = Readonly<Record<string, string | undefined>>;
 /** This entry of `locust.env` lists the variables that an agent may override with its own values. */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
 
-/**
- * This entry of `locust.env` says that a command takes the files that the test writes. It is no key of the plan, so that
- * agents of the previous release can still share the run.
- */
-export const RETURNS_FILES = "LOADSWARM_RETURNS_FILES";
-/** This entry of `locust.env` keeps what a single process prints in the log, because the command needs stdout. */
-export const LOGS_OUTPUT = "LOADSWARM_LOGS_OUTPUT";
 /** A letter about files has this in place of the number of a process. */
 export const FILE_CHANNEL = 2 ** 20;
 

@@ -14,7 +14,7 @@ import { networksOf } from "../../../net/guard.ts";
 import type { Factor } from "../../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
-import { FILE_CHANNEL, LOGS_OUTPUT, RETURNS_FILES } from "../plan/variables.ts";
+import { FILE_CHANNEL } from "../plan/variables.ts";
 import { BatchRecorder } from "./batches.ts";
 import { placeOfCrash } from "./crash.ts";
 import type { OwnMessage, SwarmUsers } from "./messages.ts";
@@ -53,7 +53,7 @@ export class LocustRun implements ChildTest {
 
   constructor(run: string, plan: Plan, inputs: RunInputs, options: LocustRunOptions) {
     const { python, workers } = options;
-    const box = RETURNS_FILES in settingsOf(plan).env ? options.mailboxOf?.(run) : null;
+    const box = settingsOf(plan).returnsFiles ? options.mailboxOf?.(run) : null;
     this.#workspace = createWorkspace(plan, inputs, python, {
       mailbox: box ? { box, channel: FILE_CHANNEL } : null,
       warn: (text) => options.onLog?.(run, [{ level: "warn", text }]),
@@ -74,7 +74,7 @@ export class LocustRun implements ChildTest {
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
     // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.
-    if (python.isLocal && settings.quitting && !(LOGS_OUTPUT in settings.env))
+    if (python.isLocal && settings.quitting && !settings.logsOutput)
       this.onOutput = (text, stream, end) =>
         void process[stream].write((stream === "stdout" && !process.stdout.isTTY ? text : printableLines(text)) + end);
   }

@@ -14,7 +14,6 @@ import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
 import { itNightly, seedsOf } from "../../../support/nightly.ts";
-import { checkOutRelease, hasReleasedCommit } from "../../../support/released-version.ts";
 import { until } from "../../../support/until.ts";
 import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
 
@@ -161,24 +160,3 @@ it("an agent warns before the start if a script's VUs will not fit its memory", 
   assert.doesNotMatch(few.stderr, /memory/);
   assert.match(many.stderr, /1,000 VUs will need about [\d,]+ MiB of memory, but only \d+ MiB are left.*SharedArray/);
 });
-
-const releaseMissing = !process.env.CI && !hasReleasedCommit() && "the last release is not in this clone";
-
-itNightly(
-  "busy VUs that are shared with the last release run once each, and lose no arrival",
-  { skip: releaseMissing },
-  async (t) => {
-    const released = new AgentProcesses(checkOutRelease(join(folder, "release")));
-    t.after(() => released.killAll());
-    const flags = ["--allow-scripts", "--workers", "1"];
-    await released.start({ env: withoutSettings(process.env), name: "elder", join: [agents[0].listen], flags });
-    await untilMembers(agents[0].apiUrl, 4, 60_000);
-    const file = arrivalScript("mixed", { rate: 15, duration: "5s", preAllocatedVUs: 6, maxVUs: 12 }, "1000");
-    const { flags: variables, seen } = target.newRun();
-    const all = ["--min-agents", "4", "--json", "-"];
-    const { stdout } = await loadswarm("publish", file, "--to", agents[0].apiUrl, ...all, ...variables);
-    const { iterations, agents: took } = JSON.parse(stdout);
-    assert.deepEqual([seen.twice, seen.iterations, iterations.lost, took.reported], [0, iterations.started, 0, 4]);
-    assert.equal(seen.vus.size, 12);
-  },
-);

@@ -125,19 +125,6 @@ describe("a package", () => {
     assert.deepEqual(run.logs, ["1 1", "2 1", "3 2"]);
   });
 
-  it("that release 0.9 has compiled is shared as it was", async () => {
-    const file = project({
-      "main.js": 'import { next } from "own"; export default () => console.log(next());',
-      ...installed({ own: COUNTER }),
-    });
-    const { bundle } = await compileScript(file);
-    const { code, names } = bundle.packages;
-    const run = await loadFile(file, { compiled: { bundle: { ...bundle, packages: { code, names } } } });
-    for (const vu of [0, 1]) await run.iterate(vu);
-    run.runner.close();
-    assert.deepEqual(run.logs, ["1", "2"]);
-  });
-
   it("that cannot be loaded twice is shared, and that is recorded", async () => {
     const once = `${COUNTER} if (Symbol.loadedOnce) throw new Error("twice"); Symbol.loadedOnce = true;`;
     const file = project({

@@ -103,7 +103,7 @@ describe("a locustfile with packages", LOCUST_2, () => {
       message: /lack core 1\.0, speedy 1\.0, each of which is no wheel for .* from an index$/,
       hint: /BASE=python:3\.\d+ --build-arg REQUIREMENTS=.*requirements\.txt/,
     });
-    await assert.rejects(sentTo({ [PYTHON_PLATFORM]: undefined }), /agents of 0\.9: core 1\.0, speedy 1\.0$/);
+    await assert.rejects(sentTo({ [PYTHON_PLATFORM]: undefined }), /in a Job: core 1\.0, speedy 1\.0$/);
     const { names, warnings } = await sentTo({ models: "0.5", core: "0.5" });
     assert.ok(!names.includes("models"));
     assert.match(

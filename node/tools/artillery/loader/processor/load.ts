@@ -51,9 +51,6 @@ import { INIT_JOB, initialise, processorOf } from "./initialise.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
-/** Release 0.9 marks a plan that uses these, and commands of both releases must write the same plan to join one run. */
-const NEWER_NAMES = /\b(cookieJar|LOCAL_WORKER_ID)\b/;
-
 /** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
 /** These keys of `config` are not sent to the agents, because they are needed only while the file is loaded. */
@@ -106,7 +103,7 @@ export async function loadWithProcessor(
     variables: { target: config["target"], ...variables },
     mediaTypes,
   };
-  const options = { ...optionsOfPackages(compiled.packages), ...(NEWER_NAMES.test(code) && { hooksNeedMore: true }) };
+  const options = optionsOfPackages(compiled.packages);
   const plan = {
     name: nameOf(script.file),
     tls,
