@@ -68,7 +68,7 @@ it("a terminal gets our colours, but not those of a name", async () => {
   const io = new FakeIo();
   Object.assign(io.stdout, { isTTY: true });
   const { out } = await runCli(["report", SUMMARY, "--summary-mode", "full"], io);
-  assert.ok(out.includes(`\x1b[32m✓\x1b[0m ${SHOWN}`), out);
+  assert.ok(out.includes(`\x1b[32m✓\x1b[39m ${SHOWN}`), out);
   assertShown(out.replace(/\x1b\[\d+m/g, ""));
 });
 

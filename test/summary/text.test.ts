@@ -19,7 +19,7 @@ test("a full summary matches the golden file", () => {
 
 test("coloured output differs from plain output only by colour codes", () => {
   const coloured = summaryText(fullSummary(), { mode: "full", colour: true });
-  assert.match(coloured, /\u001b\[31m✗\u001b\[0m 'p\(99\)<90'/);
+  assert.match(coloured, /\u001b\[31m✗\u001b\[39m 'p\(99\)<90'/);
   assert.equal(coloured.replace(/\u001b\[\d+m/g, ""), fixture("summary.txt"));
 });
 
@@ -127,7 +127,7 @@ test("control characters in names do not reach the terminal", () => {
     colour: true,
   });
   assert.match(text, /plan a\\u001b\[2J\\u009b /);
-  assert.match(text, /\u001b\[32m✓\u001b\[0m b\\u0007/);
+  assert.match(text, /\u001b\[32m✓\u001b\[39m b\\u0007/);
 });
 
 test("the supplement to another tool's summary says who has stopped the run", () => {

@@ -1,6 +1,7 @@
 // Shows a run's progress. A terminal gets one bar per scenario and live figures. Otherwise a line is printed every few
 // seconds.
 
+import { styleText } from "node:util";
 import type { MultiBar, SingleBar } from "cli-progress";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
@@ -28,8 +29,6 @@ const MAX_LOGGED_SCENARIOS = 5;
 
 /** The time and the live figures take this many rows below the bars. */
 const FIGURE_ROWS = 6;
-const COLOURS: Readonly<Record<Figure["tone"], string>> = { plain: "", warn: "\x1b[33m", bad: "\x1b[31m" };
-const DEFAULT_COLOUR = "\x1b[39m";
 
 const CLEAR_BELOW = "\x1b[J";
 const WRAP = "\x1b[?7h";
@@ -147,7 +146,8 @@ class BarProgress implements Progress {
   }
 
   #painted({ text, tone }: Figure): string {
-    return this.#hasColour && tone !== "plain" ? COLOURS[tone] + printable(text) + DEFAULT_COLOUR : printable(text);
+    if (!this.#hasColour || tone === "plain") return printable(text);
+    return styleText(tone === "bad" ? "red" : "yellow", printable(text), { validateStream: false });
   }
 
   untilNextMs(): number {

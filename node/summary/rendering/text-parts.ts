@@ -1,5 +1,6 @@
 // Provides the building blocks of the text summary: colours, and the lines of metrics in k6's layout.
 
+import { styleText } from "node:util";
 import type { Metric, Trend } from "../../core/summary-type.ts";
 import { clipped, MAX_COLUMNS, packed, padded, widthOf } from "../columns.ts";
 import { percent } from "../format.ts";
@@ -38,13 +39,14 @@ export interface Style {
 }
 
 export function styleOf(colour: boolean, listsAll: boolean, isCompact: boolean): Style {
-  const ansi = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
+  const styled = (format: Parameters<typeof styleText>[0]) => (text: string) =>
+    colour ? styleText(format, text, { validateStream: false }) : text;
   return {
-    good: ansi(32),
-    warn: ansi(33),
-    bad: ansi(31),
-    strong: ansi(1),
-    faint: ansi(2),
+    good: styled("green"),
+    warn: styled("yellow"),
+    bad: styled("red"),
+    strong: styled("bold"),
+    faint: styled("dim"),
     name: (text) => (listsAll ? text : clipped(text, MAX_NAME_COLUMNS)),
     limit: listsAll ? Number.POSITIVE_INFINITY : isCompact ? COMPACT.entries : MAX_ENTRIES,
     columns: isCompact ? COMPACT.columns : MAX_COLUMNS,
