@@ -5,6 +5,7 @@ import dgram from "node:dgram";
 import dns, { type LookupAddress } from "node:dns";
 import { isIP, Socket, type SocketConnectOpts } from "node:net";
 import { getSystemErrorMap } from "node:util";
+import { nodeHook } from "../common/node-hook.ts";
 import type { RequestError } from "../metrics/errors/outcome.ts";
 import { type GuardPolicy, TargetGuard } from "./guard.ts";
 import { hidden } from "./hidden-fields.ts";
@@ -36,13 +37,13 @@ export function confine(policy: GuardPolicy): void {
     check(udp, `send${family}`, 4, allows);
   }
   // The allow-list cannot name a Unix socket, and no driver uses one.
-  streamHandles({ path: true as never })["connect"] = () => EACCES;
+  check(streamHandles({ path: true as never }), "connect", 0, () => false);
   checkNameServers(allows);
 }
 
 /** Wraps `method` to check the address argument at `position`. A `send` on a connected socket has no such argument. */
 function check(handles: Handles, method: string, position: number, allows: Allows): void {
-  const original = handles[method]!;
+  const original = nodeHook<Handles[string]>(handles, method, "the handles of sockets");
   handles[method] = function (this: unknown, ...args) {
     return args.length <= position || allows(String(args[position])) ? original.apply(this, args) : EACCES;
   };
@@ -68,7 +69,7 @@ function addressesOfListedNames(guard: TargetGuard): ReadonlySet<string> {
 /** Checks the servers passed to `setServers`, because a DNS resolver uses internal sockets that cannot be patched. */
 function checkNameServers(allows: Allows): void {
   const resolvers = Object.getPrototypeOf(dns.Resolver.prototype) as dns.Resolver;
-  const { setServers } = resolvers;
+  const setServers = nodeHook<dns.Resolver["setServers"]>(resolvers, "setServers", "the base class of resolvers");
   resolvers.setServers = function (this: dns.Resolver, servers) {
     const list = Array.from(servers, String);
     const refused = list.find((each) => !allows(each.replace(/^\[(.*)\](?::\d+)?$|^([^:]*):\d+$/, "$1$2")));
@@ -83,14 +84,16 @@ function streamHandles(options: SocketConnectOpts): Handles {
   try {
     socket.connect(options);
   } catch {}
-  const handles = Object.getPrototypeOf(Reflect.get(socket, "_handle")) as Handles;
+  const handles = Object.getPrototypeOf(Reflect.get(socket, "_handle") ?? {}) as Handles;
   socket.destroy();
   return handles;
 }
 
 function datagramHandles(): Handles {
   const socket = dgram.createSocket("udp4");
-  const handles = Object.getPrototypeOf(hidden<{ handle: object }>(socket, "state symbol").handle) as Handles;
+  const handles = Object.getPrototypeOf(
+    hidden<{ handle?: object } | undefined>(socket, "state symbol")?.handle ?? {},
+  ) as Handles;
   socket.close();
   return handles;
 }

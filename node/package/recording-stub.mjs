@@ -27,7 +27,8 @@ function write() {
 // A cache fits only the flags under which it was written, and those must be the flags of the start.
 v8.setFlagsFromString = () => {};
 // The script of this run is our own, so its threads may keep the right to write.
-if (process.permission !== undefined) Reflect.set(process.permission, "drop", () => {});
+if (process.permission !== undefined)
+  for (const name of ["drop", "has"]) Reflect.set(process.permission, name, () => false);
 // The threads of a setup and of the load have the same bundle, and the latter calls more of it.
 if (workerData?.isPhase !== true) {
   // Threads and sandboxes are killed, so the program calls this where their code is complete.

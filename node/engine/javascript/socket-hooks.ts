@@ -7,6 +7,7 @@ import { connect as connectHttp2 } from "node:http2";
 import { isIP, type LookupFunction, Server, Socket } from "node:net";
 import { type Duplex, PassThrough } from "node:stream";
 import tls from "node:tls";
+import { nodeHook } from "../../common/node-hook.ts";
 import { hidden } from "../../net/hidden-fields.ts";
 import { type Address, authorityOf } from "../../net/hosts.ts";
 import { OF_DRIVER } from "../../net/socket.ts";
@@ -42,7 +43,7 @@ export function hookSockets(caller: () => string, onTls: () => void): void {
 }
 
 function wrap<This>(target: object, name: string, around: (original: Method<This>) => Method<This>): void {
-  Reflect.set(target, name, around(Reflect.get(target, name)));
+  Reflect.set(target, name, around(nodeHook(target, name, "its sockets")));
 }
 
 function hookStreams(): void {

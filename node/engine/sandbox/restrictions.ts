@@ -40,8 +40,8 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--max-semi-space-size=4",
       // So little survives a collection of the young generation that waking helper threads costs more than it saves.
       "--no-parallel-scavenge",
-      ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
-      ...(hasNetwork && canDropRights() && needsFfi ? ["--allow-ffi"] : []),
+      ...(hasNetwork ? ["--allow-net"] : []),
+      ...(hasNetwork && needsFfi ? ["--allow-ffi"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
       ...cache.map((path) => `--allow-fs-write=${path}`),
     ],
@@ -68,7 +68,7 @@ function inheritedValue(name: string): string {
  */
 function compileCache(): string[] {
   const own = getCompileCacheDir();
-  if (own === undefined || !canDropRights()) return [];
+  if (own === undefined) return [];
   const folder = join(dirname(own), "sandbox");
   try {
     // The permission model grants the content of a folder only if the folder exists when the process starts.
@@ -77,12 +77,6 @@ function compileCache(): string[] {
   } catch {
     return [];
   }
-}
-
-/** Returns true if a thread can give up the rights that it needs only to start (threads/rights.ts). */
-function canDropRights(): boolean {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  return major > 26 || (major === 26 && minor >= 10);
 }
 
 /** Returns the folders in which Node looks for packages, and those that the packages are linked from. */
