@@ -1,8 +1,8 @@
-// Tests the `loadswarm` command outside the repository's root: how it resolves paths and which Node it runs on.
+// Tests the `loadswarm` command outside the repository's root: how it resolves paths and finds its clone.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -15,9 +15,8 @@ test("paths given to `npm run loadswarm` are relative to the caller's folder, no
   assert.match(execFileSync("npm", args, { cwd: join(ROOT, "examples"), encoding: "utf8" }), /^baseline\.yaml: ok/);
 });
 
-test("a symlink to the command, as `npm install -g .` creates, works without a suitable Node in PATH", () => {
+test("a symlink to the command works", () => {
   const folder = temporaryFolder();
-  writeFileSync(join(folder, "node"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
   symlinkSync(join(ROOT, "node/loadswarm.sh"), join(folder, "loadswarm"));
   const env = { PATH: `${folder}:${process.env["PATH"]}` };
   assert.match(execFileSync("loadswarm", ["--version"], { cwd: folder, env, encoding: "utf8" }), /^\d+\.\d+\.\d+\n$/);

@@ -17,8 +17,8 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
-        with: { node-version: 22, cache: npm }
-      - name: Install the command, which must fetch its own Node
+        with: { node-version: 26, cache: npm }
+      - name: Install the command
         run: |
           npm install -g "./$(npm pack --silent)"
           loadswarm --version

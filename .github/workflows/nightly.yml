@@ -10,6 +10,19 @@ jobs:
   nightly:
     uses: ./.github/workflows/groups.yml
     with: { suite: nightly }
+  newest-node:
+    # The command accepts every later major version, and the sandbox relies on private interfaces of Node. A failure here
+    # is a warning, and does not hold a release up.
+    continue-on-error: true
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: latest, cache: npm }
+      - run: npm test
+      - run: .ci/system test/package/commands.system.test.ts test/api/uploads.system.test.ts test/tools/k6/runtime
   benchmark:
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -1,9 +1,9 @@
 // Provides the folder that keeps what a first start prepares. It is plain JavaScript, because the launcher uses it too.
 // @ts-check
 
-import { accessSync, constants, existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { accessSync, constants, lstatSync, mkdirSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 
 /** Returns the user's cache folder, or else a private one among the temporary files. */
 export function cacheFolder() {
@@ -29,22 +29,4 @@ export function temporaryCacheFolder() {
     // Ignore the failure. The error thrown below tells the user what to do.
   }
   throw new Error("there is no folder to keep a cache in; set XDG_CACHE_HOME to a folder that you can write to");
-}
-
-/**
- * Creates and fills a folder atomically. Several commands may do so at the same time, and the first to finish wins.
- * @param {string} folder
- * @param {(temporary: string) => void | Promise<void>} fill
- */
-export async function createOnce(folder, fill) {
-  mkdirSync(dirname(folder), { recursive: true });
-  const temporary = mkdtempSync(`${folder}-`);
-  try {
-    await fill(temporary);
-    renameSync(temporary, folder);
-  } catch (error) {
-    if (!existsSync(folder)) throw error;
-  } finally {
-    rmSync(temporary, { recursive: true, force: true });
-  }
 }

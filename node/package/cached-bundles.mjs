@@ -17,20 +17,20 @@ const KEEP_MS = 24 * 3600 * 1000;
  * Returns the folder with the bundles.
  * @param {string} root The folder of the package.
  * @param {string} cache
- * @param {string} node
  */
-export async function cachedBundles(root, cache, node) {
+export async function cachedBundles(root, cache) {
   try {
-    return await bundlesIn(cache, root, node);
+    return await bundlesIn(cache, root);
   } catch (error) {
     // On a file system error, use the temporary folder: the cache may be full or partly owned by another user.
     if (/** @type {NodeJS.ErrnoException} */ (error).syscall === undefined) throw error;
-    return bundlesIn(temporaryCacheFolder(), root, node);
+    return bundlesIn(temporaryCacheFolder(), root);
   }
 }
 
-/** @type {(cache: string, root: string, node: string) => Promise<string>} */
-async function bundlesIn(cache, root, node) {
+/** @type {(cache: string, root: string) => Promise<string>} */
+async function bundlesIn(cache, root) {
+  const node = process.execPath;
   // The code cache fits only the Node that has made it.
   const home = join(cache, "bundles", shortHash(`${root} ${node}`));
   mkdirSync(home, { recursive: true });
@@ -39,7 +39,7 @@ async function bundlesIn(cache, root, node) {
   if (current !== undefined) return current;
   const folder = mkdtempSync(join(home, `${Date.now()}-`));
   try {
-    const files = await bundleInto(folder, root, node);
+    const files = await bundleInto(folder, root);
     writeFileSync(join(folder, RECORD), JSON.stringify([...files, node].map((file) => [file, stampOf(file)])));
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
@@ -74,13 +74,16 @@ function stampOf(file) {
 /**
  * Runs the bundler in a process of its own, so that the command does not keep its memory. Returns the files that it
  * read and wrote.
- * @type {(folder: string, root: string, node: string) => Promise<string[]>}
+ * @type {(folder: string, root: string) => Promise<string[]>}
  */
-async function bundleInto(folder, root, node) {
+async function bundleInto(folder, root) {
   const { spawnSync } = await import("node:child_process");
   const bundler = join(root, "node", "package", "bundle.mjs");
-  const { stdout, stderr, error } = spawnSync(node, [bundler, folder], { encoding: "utf8", maxBuffer: 2 ** 26 });
-  if (error !== undefined) throw new Error(`cannot start ${node}: ${error.message}`);
+  const { stdout, stderr, error } = spawnSync(process.execPath, [bundler, folder], {
+    encoding: "utf8",
+    maxBuffer: 2 ** 26,
+  });
+  if (error !== undefined) throw new Error(`cannot start ${process.execPath}: ${error.message}`);
   const { files, message, syscall } = JSON.parse(stdout || "{}");
   if (files !== undefined) return files;
   const reason = message ?? /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr.trim();

@@ -1,70 +1,56 @@
 #!/usr/bin/env node
-// The `loadswarm` command of the installed package. This folder is plain JavaScript, so that Node 20 can run it.
+// The `loadswarm` command. This folder is plain JavaScript, because Node runs no TypeScript under node_modules.
+//
+// An old Node must get as far as the refusal, so this file has no top-level await and imports the rest later.
 // @ts-check
 
-import module from "node:module";
-import { pathToFileURL } from "node:url";
-import { callSystem } from "../common/system-call.mjs";
-import { isUnderNohup } from "./nohup.mjs";
-import { program } from "./program.mjs";
+import { nodeRefusal } from "./node-version.mjs";
 
 const M_MMAP_THRESHOLD = -3;
 
-const args = process.argv.slice(2);
-const [command = ""] = args;
-/** If this guess is wrong, it costs only a little time. */
-const namesScript =
-  ["run", "publish", "k6"].includes(command) && args.some((arg) => /^(?!https?:)[^-=]\S*\.[cm]?[jt]s$/.test(arg));
-/** A shell passes these file descriptors for `<(…)` or `3>FILE`. `process.execve` would close them. */
-const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
-  Number(fd),
-);
-if (isUnderNohup()) {
-  process.on("SIGHUP", () => {});
-  // The program may run as a child of this process, where it could not find that out.
-  process.env["LOADSWARM_NOHUP"] = "1";
-}
-try {
-  const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
+/** @param {string[]} args */
+async function launch(args) {
+  const [{ callSystem }, { isUnderNohup }, { program }] = await Promise.all([
+    import("../common/system-call.mjs"),
+    import("./nohup.mjs"),
+    import("./program.mjs"),
+  ]);
+  const [command = ""] = args;
+  const isNohup = isUnderNohup();
+  if (isNohup) {
+    process.on("SIGHUP", () => {});
+    // The signs of nohup may be gone when the program looks for them, because a first start takes seconds.
+    process.env["LOADSWARM_NOHUP"] = "1";
+  }
+  const { main, env } = await program();
   // Agents use other V8 flags, so they need a separate compile cache (see node/cli/heap.ts).
   if (command === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
-  const hasExecve = process.platform !== "win32" && process.execve !== undefined;
-  const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);
-  if (node === process.execPath) {
-    // malloc has read its variable when this process started, so only children get the setting from there.
-    if (process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined)
-      callSystem("libc.so.6", "mallopt", M_MMAP_THRESHOLD, Number(env["MALLOC_MMAP_THRESHOLD_"]));
-    Object.assign(process.env, env);
-    module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
-    if (namesScript && main.endsWith(".mjs") && process.env["LOADSWARM_NOHUP"] === undefined)
-      await import(new URL("engine-sandbox-start-spares.mjs", pathToFileURL(main)).href);
-    await import(pathToFileURL(main).href);
-  } else if (canReplace) {
-    process.execve?.(node, [node, main, ...args], { ...process.env, ...env });
-  } else await supervise(node, [main, ...args], { ...process.env, ...env });
-} catch (error) {
+  // malloc has read its variable when this process started, so only children get the setting from there.
+  if (process.platform === "linux" && process.env["MALLOC_MMAP_THRESHOLD_"] === undefined)
+    callSystem("libc.so.6", "mallopt", M_MMAP_THRESHOLD, Number(env["MALLOC_MMAP_THRESHOLD_"]));
+  Object.assign(process.env, env);
+  process.getBuiltinModule("node:module").enableCompileCache(env["NODE_COMPILE_CACHE"]);
+  const mainUrl = process.getBuiltinModule("node:url").pathToFileURL(main);
+  // If this guess is wrong, it costs only a little time.
+  const namesScript =
+    ["run", "publish", "k6"].includes(command) && args.some((arg) => /^(?!https?:)[^-=]\S*\.[cm]?[jt]s$/.test(arg));
+  if (namesScript && main.endsWith(".mjs") && !isNohup)
+    await import(new URL("engine-sandbox-start-spares.mjs", mainUrl).href);
+  await import(mainUrl.href);
+}
+
+/** @param {unknown} error */
+function fail(error) {
   process.stderr.write(`loadswarm: ${error instanceof Error ? error.message : error}\n`);
   process.exitCode = 1;
 }
 
-/**
- * Runs the program as a child that gets this process's signals and gives it its exit code. The IPC channel carries no
- * data. It closes if this process is killed, and the child then stops its load.
- * @param {string} node
- * @param {string[]} argv
- * @param {NodeJS.ProcessEnv} env
- */
-async function supervise(node, argv, env) {
-  const [{ spawn }, { constants }] = await Promise.all([import("node:child_process"), import("node:os")]);
-  const length = 1 + Math.max(2, ...descriptors);
-  const passed = Array.from({ length }, (_, fd) => (fd <= 2 ? "inherit" : descriptors.includes(fd) ? fd : "ignore"));
-  const child = spawn(node, argv, { env, stdio: [...passed, "ipc"] });
-  // Forward signals, except on Windows, where the child gets Ctrl-C itself and `kill` would end it immediately.
-  for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]))
-    process.on(signal, () => process.platform === "win32" || child.kill(signal));
-  child.on("error", (error) => {
-    process.stderr.write(`loadswarm: cannot start ${node}: ${error.message}\n`);
-    process.exit(1);
-  });
-  child.on("exit", (code, signal) => process.exit(signal === null ? code : 128 + constants.signals[signal]));
-}
+/** Node would exit with 0 if the command waited for something that can never happen, and a pipeline would take that as passed. */
+const failAsUnfinished = () => fail("internal error: the command ended before it was done");
+
+if (nodeRefusal === null) {
+  process.once("beforeExit", failAsUnfinished);
+  launch(process.argv.slice(2))
+    .catch(fail)
+    .finally(() => process.off("beforeExit", failAsUnfinished));
+} else fail(nodeRefusal);

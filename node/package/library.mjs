@@ -1,5 +1,5 @@
-// Implements `import … from "loadswarm"`. Each call runs the command line in a child process, so the caller may use an
-// older Node, and its own event loop cannot disturb the measurements.
+// Implements `import … from "loadswarm"`. Each call runs the command line in a child process, so that the caller's
+// event loop cannot disturb the measurements.
 // @ts-check
 
 import { spawn } from "node:child_process";
@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { nodeRefusal } from "./node-version.mjs";
 import { program } from "./program.mjs";
 
 /** @import { PublishOptions, RunOptions, Source, Summary, Validation } from "./library.d.mts" */
@@ -75,7 +76,8 @@ async function follow(command, source, options) {
 async function execute(command, source, options) {
   const { signal, cwd, token, onMessage = (line) => void process.stderr.write(`${line}\n`), ...rest } = options;
   const argv = [...command, ...flagsOf(rest), "--", argumentOf(source)];
-  const { node, main, env } = await program(onMessage);
+  if (nodeRefusal !== null) throw new LoadswarmError(nodeRefusal, 1);
+  const { main, env } = await program();
   signal?.throwIfAborted();
   const variables = {
     ...process.env,
@@ -84,7 +86,11 @@ async function execute(command, source, options) {
     ...(token === undefined ? {} : { LOADSWARM_TOKEN: token }),
   };
   // Closing the IPC channel stops the run on every platform. The channel also closes if this process dies.
-  const child = spawn(node, [main, ...argv], { cwd, env: variables, stdio: ["pipe", "pipe", "pipe", "ipc"] });
+  const child = spawn(process.execPath, [main, ...argv], {
+    cwd,
+    env: variables,
+    stdio: ["pipe", "pipe", "pipe", "ipc"],
+  });
   const stop = () => child.connected && child.disconnect();
   signal?.addEventListener("abort", stop);
   const [stdin, output, messages] = /** @type {NodeJS.ReadWriteStream[]} */ (/** @type {unknown} */ (child.stdio));

@@ -44,11 +44,11 @@ describe("the heap of an agent", () => {
     assert.ok(worker! >= 16, `${worker} MiB`);
   });
 
-  it("gets the malloc settings from both the launcher script and the Dockerfile", () => {
+  it("gets the malloc settings from both the launcher and the Dockerfile", () => {
     const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
-    const command = read("node/loadswarm.sh");
+    const command = read("node/package/program.mjs");
     for (const [name, value] of Object.entries(MALLOC)) {
-      assert.match(command, new RegExp(`^export .*\\b${name}=${value} `, "m"));
+      assert.match(command, new RegExp(`^ +${name}: "${value}",`, "m"));
       assert.match(read("Dockerfile"), new RegExp(`^ENV .*\\b${name}=${value}\\b`, "m"));
     }
   });

@@ -66,14 +66,7 @@ describe("the image", { skip }, () => {
     for (const file of ["app/node/main.ts", "app/sbom.cdx.json", "app/.cache", "usr/local/bin/node"]) {
       assert.ok(existsSync(join(rootfs, file)), file);
     }
-    for (const file of [
-      "bin/sh",
-      "usr/local/bin/npm",
-      "usr/bin/gcc",
-      "app/test",
-      "app/node_modules/typescript",
-      "app/node_modules/node",
-    ]) {
+    for (const file of ["bin/sh", "usr/local/bin/npm", "usr/bin/gcc", "app/test", "app/node_modules/typescript"]) {
       assert.ok(!existsSync(join(rootfs, file)), file);
     }
     const { components } = JSON.parse(readFileSync(join(rootfs, "app/sbom.cdx.json"), "utf8")) as {

@@ -18,7 +18,6 @@ import { delimiter, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { NODE_VERSION } from "../../node/package/runtime.mjs";
 import { ROOT } from "../conventions/repository.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
@@ -66,18 +65,23 @@ const server = createServer((request, response) => {
 let target;
 const tarball = join(home, `loadswarm-${manifest.version}.tgz`);
 const repository = join(home, "repository.git");
-/** The oldest Node that may start the command, which then has to fetch the one that runs the program. */
-const oldNode = join(home, "old-node/node_modules/node/bin/node");
+
+/** Installs another version of Node, and returns its path. */
+async function nodeOf(version) {
+  const cwd = join(home, `node-${version}`);
+  mkdirSync(cwd);
+  writeFileSync(
+    join(cwd, "package.json"),
+    JSON.stringify({ dependencies: { node: version }, allowScripts: { node: true } }),
+  );
+  await succeed("npm", ["install"], { cwd });
+  return join(cwd, "node_modules/node/bin/node");
+}
 
 before(async () => {
   await once(server.listen(0, "127.0.0.1"), "listening");
   target = `http://127.0.0.1:${server.address().port}`;
   await succeed("npm", ["pack", "--pack-destination", home], { cwd: ROOT });
-  const cwd = join(home, "old-node");
-  mkdirSync(cwd);
-  const ofOldNode = { dependencies: { node: "20.20.2" }, allowScripts: { node: true } };
-  writeFileSync(join(cwd, "package.json"), JSON.stringify(ofOldNode));
-  await succeed("npm", ["install"], { cwd });
   if (!IS_NIGHTLY) return;
   // npm clones a repository with all of its history, which takes longer than the installation. This one has one commit.
   await succeed("git", ["init", "--bare", "--initial-branch=main", repository]);
@@ -97,8 +101,7 @@ function sizeBytes(folder) {
   return sizes.values().reduce((sum, size) => sum + size, 0);
 }
 
-it("fetches the Node that the project is developed with, and has no script that npm runs when installing", () => {
-  assert.equal(NODE_VERSION, manifest.devDependencies.node);
+it("has no script that npm runs when installing", () => {
   const scripts = ["preinstall", "install", "postinstall", "prepare", "prepack", "build"];
   assert.deepEqual(
     scripts.filter((name) => name in manifest.scripts),
@@ -191,16 +194,17 @@ for (const [kind, source, flags] of [
       assert.ok(lastHitAtMs - killedAtMs < 10_000, `a request came ${lastHitAtMs - killedAtMs} ms after the kill`);
     });
 
-    it("fetches its own Node if an older one starts it", async () => {
-      await succeed(oldNode, [command, "run", `${target}/old-node`, "-n", "2"]);
-      assert.equal(hits.get("/old-node"), 2);
+    // Ubuntu 22.04 has this version, which cannot even parse most of the package.
+    it("says in one sentence what to install if Node 12 starts it", async () => {
+      const { code, stderr } = await execute(await nodeOf("12.22.12"), [command, "--version"]);
+      assert.equal(code, 1);
+      assert.match(stderr, /^loadswarm: Node 12\.22\.12 is too old .* install Node 26\.\d+ or later .*\n$/);
     });
 
-    it("says in one line what to install if it can get no suitable Node", async () => {
-      const bare = { PATH: home, XDG_CACHE_HOME: join(home, "empty") };
-      const { code, stderr } = await execute(oldNode, [command, "--version"], { env: bare });
-      assert.equal(code, 1);
-      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26\.10 or a later 26\.x/);
+    itNightly("runs a script on the oldest Node that it accepts", async () => {
+      const oldest = await nodeOf(`${manifest.engines.node.slice(2)}.0`);
+      await succeed(oldest, [command, "run", "script.ts", "-i", "2", "-e", `BASE=${target}/oldest`]);
+      assert.equal(hits.get("/oldest/scriptb"), 2);
     });
   });
 }
@@ -214,10 +218,9 @@ describe("an installation in a project", () => {
     else symlinkSync(join(home, "tarball/lib/node_modules"), join(cwd, "node_modules"));
   });
 
-  itNightly("works with npx, and leaves the project's Node alone", async () => {
+  itNightly("works with npx", async () => {
     await succeed("npx", ["--no-install", "loadswarm", "run", `${target}/npx`, "-n", "2"], { cwd });
     assert.equal(hits.get("/npx"), 2);
-    assert.ok(!existsSync(join(cwd, "node_modules/.bin/node")));
   });
 
   it("gives a typed library that prints nothing and leaves no handle open", async () => {
@@ -237,7 +240,7 @@ describe("an installation in a project", () => {
     writeFileSync(join(cwd, "test.ts"), program);
     const options = ["--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom", "--types", ""];
     await succeed(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), ...options, "test.ts"], { cwd });
-    const { stdout } = await succeed(oldNode, ["test.js"], { cwd });
+    const { stdout } = await succeed(process.execPath, ["test.js"], { cwd });
     assert.equal(stdout, `${JSON.stringify([3, 99, false, "scenarios", 112, "stopped"])}\n`);
     assert.equal(hits.get("/library/a"), 3);
   });

@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { it } from "node:test";
 import { bundle, ENTRY_POINTS } from "../../node/package/bundle.mjs";
-import { suitableNode } from "../../node/package/runtime.mjs";
 import { ROOT } from "../conventions/repository.ts";
 
 function installation(t) {
@@ -36,7 +35,7 @@ function installation(t) {
     return stdout + stderr;
   };
   const bundles = (folder = "cache") => globSync(join(home, folder, "*/bundles/*/*/main.mjs")).toSorted();
-  return { home, at, write, main, start, bundles };
+  return { home, at, write, main, launch, start, bundles };
 }
 
 it("bundles once, and again after a dependency has moved or a source has changed", (t) => {
@@ -96,6 +95,12 @@ it("loads a package whose file ends in .mjs", (t) => {
   assert.equal(start(), "modern");
 });
 
+it("fails if the program waits for something that can never happen", (t) => {
+  const { main, launch } = installation(t);
+  main("await new Promise(() => {});");
+  assert.equal(launch().status, 1);
+});
+
 it("says which package is missing", (t) => {
   const { at, start } = installation(t);
   rmSync(at("word"), { recursive: true });
@@ -112,18 +117,4 @@ it("bundles the real program without leaving a require() that only the sources c
       null,
       file,
     );
-});
-
-it("prefers the pinned Node to an older one and to an untried major version", async (t) => {
-  const own = process.versions.node;
-  const pretend = (value) => Object.defineProperty(process.versions, "node", { value });
-  t.after(() => pretend(own));
-  const { at, write } = installation(t);
-  const pinned = "loadswarm/node_modules/node/bin/node";
-  write(pinned, "");
-  const expected = { "26.9.0": at(pinned), "26.11.0": process.execPath, "27.12.0": at(pinned) };
-  for (const [version, node] of Object.entries(expected)) {
-    pretend(version);
-    assert.equal(await suitableNode(at("loadswarm"), at("cache"), assert.fail), node);
-  }
 });

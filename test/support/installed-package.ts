@@ -4,11 +4,21 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { createOnce } from "../../node/common/cache.mjs";
 import { FILES, read, ROOT } from "../conventions/repository.ts";
 
 const HOME = join(homedir(), ".cache/loadswarm-test-packages");
@@ -28,13 +38,13 @@ export interface Installed {
 export async function installedPackage(): Promise<Installed> {
   const prefix = join(HOME, stampOfSources());
   if (!existsSync(prefix)) {
-    await createOnce(prefix, install);
+    installOnce(prefix);
     removeUnused();
   }
   utimesSync(prefix, new Date(), new Date());
   const [root, cache] = [join(prefix, PACKAGE), join(prefix, "cache")];
   const { cachedBundles } = await import(pathToFileURL(join(root, "node/package/cached-bundles.mjs")).href);
-  const bundles = await cachedBundles(`${root}/`, join(cache, "loadswarm"), process.execPath);
+  const bundles = await cachedBundles(`${root}/`, join(cache, "loadswarm"));
   const launcher = join(root, JSON.parse(read("package.json")).bin.loadswarm);
   return { launcher, main: join(bundles, "main.mjs"), env: { XDG_CACHE_HOME: cache } };
 }
@@ -46,6 +56,20 @@ function stampOfSources(): string {
     hash.update(`${file} ${stats?.size} ${stats?.mtimeMs}\n`);
   }
   return hash.digest("hex").slice(0, 16);
+}
+
+/** Several test files may install at the same time, and the first to finish wins. */
+function installOnce(prefix: string): void {
+  mkdirSync(HOME, { recursive: true });
+  const temporary = mkdtempSync(`${prefix}-`);
+  try {
+    install(temporary);
+    renameSync(temporary, prefix);
+  } catch (error) {
+    if (!existsSync(prefix)) throw error;
+  } finally {
+    rmSync(temporary, { recursive: true, force: true });
+  }
 }
 
 function install(prefix: string): void {

@@ -5,7 +5,7 @@ import { variableOf } from "./options.ts";
 
 const PREFIX = "LOADSWARM_";
 
-/** Variables that match no option, but are read by the program, its launcher, the example CI jobs or the tests. */
+/** Variables that match no option, but are read by the program, the example CI jobs or the tests. */
 const OTHERS = [
   "config",
   "token",
@@ -14,7 +14,6 @@ const OTHERS = [
   "debug",
   "library",
   "python",
-  "runtime",
   "package",
   "bench",
   "compiled-tests",

@@ -9,7 +9,7 @@ cd "$(dirname "$0")"
 
 root=$HOME/.cache/loadswarm-wine/root
 drive=/root/.wine/drive_c
-version=$(node -p 'require("../../../package.json").devDependencies.node')
+version=$(node -p 'require("../../../package.json").engines.node.slice(2)').0
 # Wine 8, which older releases of Debian have, cannot start this Node.
 [ -x "$root/usr/lib/wine/wine64" ] || { mkdir -p "$root" && mmdebstrap --variant=essential --include=wine,wine64 trixie "$root" >&2; }
 for folder in /dev /proc /sys; do mount --rbind "$folder" "$root$folder"; done
