@@ -22,7 +22,7 @@ jobs:
       - uses: actions/setup-node@v6
         with: { node-version: latest, cache: npm }
       - run: npm test
-      - run: .ci/system test/package/commands.system.test.ts test/api/uploads.system.test.ts test/tools/k6/runtime
+      - run: npm run test:system -- test/package/commands.system.test.ts test/api/uploads.system.test.ts
   benchmark:
     runs-on: ubuntu-latest
     timeout-minutes: 45
