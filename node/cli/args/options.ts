@@ -1,14 +1,14 @@
 // Resolves a command's option values. The order of precedence is flags, environment, --config file, defaults.
 
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
 import { remedyText } from "../../client/command-text.ts";
-import { FlagError, invalidConfig, type LoadswarmError, usageError } from "../../common/errors.ts";
+import { invalidConfig, type LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { type OptionSpec, type Values, parseOption } from "../../loader/options/spec.ts";
 import { isOnlyInYamlComments, remedyFor } from "../../plan/syntax/source.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
+import { missingValue, seeHelp, splitArguments, unknownFlag } from "./split.ts";
 
 export interface CommandSpec {
   readonly summary: string;
@@ -49,7 +49,6 @@ const ELSEWHERE = new Map([
 ]);
 
 const MAX_CONFIG_BYTES = 1024 * 1024;
-const USAGE_HINT = (command: string): string => `See: loadswarm ${command} --help`;
 
 /**
  * Reads a command's options from flags, `LOADSWARM_<FLAG>` variables and the config file. `known` holds the option
@@ -101,47 +100,31 @@ export function variableOf(name: string): string {
 
 /** Returns the hint for users who pass --allow-target with --to, as a swarm's refusal may lead them to do. */
 export function allowTargetHint(argv: readonly string[]): string {
-  const options = { to: { type: "string" }, "kube-context": { type: "string" } } as const;
-  const { to = "", "kube-context": context } = parseArgs({ args: [...argv], options, strict: false }).values;
-  const address = { to: String(to), context: context === undefined ? null : String(context) };
+  const { given } = splitArguments(argv, [{ name: "to" }, { name: "kube-context" }], () => true);
+  const valueOf = (wanted: string) => given.findLast(({ name }) => name === wanted)?.value;
+  const address = { to: valueOf("to") ?? "", context: valueOf("kube-context") ?? null };
   return `The agents get --allow-target when they start. ${remedyText("target", address)}`;
 }
 
 /** @throws FlagError for a flag that is unknown or lacks its value. */
 export function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly string[]) {
   const byName = new Map(specs.map((spec) => [spec.name, spec]));
-  const options = Object.fromEntries(
-    specs.map((spec) => [
-      spec.name,
-      {
-        type: spec.type === "boolean" ? "boolean" : "string",
-        ...(spec.short === undefined ? {} : { short: spec.short }),
-      },
-    ]),
-  ) as Record<string, { type: "boolean" | "string"; short?: string }>;
-  // `parseArgs` runs without strict mode, so that the errors below can suggest the closest option name.
   const args = argv.map((word, i) => {
     const bare = word.startsWith("--") ? byName.get(word.slice(2))?.bare : undefined;
     return bare !== undefined && /^-./.test(argv[i + 1] ?? "--") ? `${word}=${bare}` : word;
   });
-  const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
+  const { given, positionals } = splitArguments(args, specs, (spec) => spec.type !== "boolean");
   const flags = new Map<string, string[]>();
-  for (const token of tokens) {
-    if (token.kind !== "option") continue;
-    const spec = byName.get(token.name);
+  for (const token of given) {
+    const spec = token.flag;
     if (spec === undefined) {
-      const near = nearest(token.name, byName.keys());
       const ours = ELSEWHERE.get(token.rawName);
-      const meant = ours !== undefined && byName.has(ours) ? ours : near;
-      const usual = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
-      const hint = token.name === "allow-target" && byName.has("to") ? allowTargetHint(argv) : usual;
-      throw new FlagError(token.rawName, `unknown option ${token.rawName} for ${command}`, hint, { isUnknown: true });
+      const meant = ours !== undefined && byName.has(ours) ? ours : nearest(token.name, byName.keys());
+      const hint = token.name === "allow-target" && byName.has("to") ? allowTargetHint(argv) : undefined;
+      throw unknownFlag(command, token.rawName, meant, hint);
     }
-    const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));
-    if (spec.type !== "boolean" && missing) {
-      const usage = `Write --${spec.name} ${spec.value ?? "VALUE"}. ${USAGE_HINT(command)}`;
-      throw new FlagError(`--${spec.name}`, `--${spec.name} needs a value`, usage);
-    }
+    const isMissing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));
+    if (spec.type !== "boolean" && isMissing) throw missingValue(command, spec);
     flags.set(spec.name, [...(flags.get(spec.name) ?? []), token.value ?? "true"]);
   }
   return { flags, positionals };
@@ -150,11 +133,11 @@ export function readFlags(command: string, specs: readonly OptionSpec[], argv: r
 function checkPositionals(command: string, commandSpec: CommandSpec, given: readonly string[]): void {
   const missing = commandSpec.positionals.slice(given.length).find((positional) => positional.required);
   if (missing !== undefined) {
-    throw usageError(`${command} needs ${missing.name}`, USAGE_HINT(command));
+    throw usageError(`${command} needs ${missing.name}`, seeHelp(command));
   }
   const extra = given[commandSpec.positionals.length];
   if (extra !== undefined && !commandSpec.positionals.at(-1)?.isRepeated) {
-    throw usageError(`unexpected argument ${extra} for ${command}`, USAGE_HINT(command));
+    throw usageError(`unexpected argument ${extra} for ${command}`, seeHelp(command));
   }
 }
 

@@ -1,25 +1,21 @@
 // Parses another tool's command line, using a table of that tool's flags. Also generates help from the table.
 
-import { parseArgs } from "node:util";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { truthOf } from "../../common/truth.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
+import { missingValue, seeHelp, type Spelling, splitArguments, unknownFlag } from "../args/split.ts";
 import { TOPICS } from "../args/topics.ts";
 import { warn } from "../warnings.ts";
 import { SWARM_FLAGS } from "./swarm-flags.ts";
 
-interface Spelling {
-  readonly name: string;
-  readonly short?: string;
-  /** The placeholder for the flag's value. A flag without one is a switch. */
-  readonly value?: string;
+interface PeerSpelling extends Spelling {
   /** The value if the flag is given without `=`. Such a flag never consumes the next argument. */
   readonly bare?: string;
 }
 
 /** Another tool's flag. It is supported (`help`), ignored with a warning (`noEffect`) or an error (`refused`). */
-export type PeerFlag = Spelling &
+export type PeerFlag = PeerSpelling &
   ({ readonly help: string } | { readonly noEffect: string } | { readonly refused: string });
 
 export interface PeerArguments {
@@ -38,47 +34,37 @@ export function parseFlags(
   argv: readonly string[],
   io: Pick<Io, "stderr">,
 ): PeerArguments {
-  const seeHelp = `See: loadswarm ${command} --help`;
-  const options = Object.fromEntries(
-    flags.map(({ name, short, value, bare }) => {
-      const type = value === undefined || bare !== undefined ? "boolean" : "string";
-      return [name, { type, ...(short === undefined ? {} : { short }) }] as const;
-    }),
-  );
   // Rewrite `-u=5` to its long form, because Node's parser would keep the `=` as part of the value.
   const args = argv.map((word) => {
     const flag = /^-\w=/.test(word) ? flags.find(({ short }) => short === word[1]) : undefined;
     return flag === undefined ? word : `--${flag.name}${word.slice(2)}`;
   });
-  const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
+  const split = splitArguments(args, flags, ({ value, bare }) => value !== undefined && bare === undefined);
   const given = new Map<string, string[]>();
-  for (const token of tokens) {
-    if (token.kind !== "option") continue;
-    const flag = flags.find(({ name }) => name === token.name);
+  for (const { flag, ...token } of split.given) {
     if (flag === undefined) {
       const names = [...flags, ...SWARM_FLAGS].map(({ name }) => name);
       const near = token.name.length > 1 ? nearest(token.name, names) : null;
-      const hint = near === null || near === token.name ? seeHelp : `Did you mean --${near}? ${seeHelp}`;
-      throw usageError(`unknown option ${token.rawName} for ${command}`, hint);
+      throw unknownFlag(command, token.rawName, near === token.name ? null : near);
     }
-    const value = valueOf(flag, token.value, seeHelp);
+    const value = valueOf(command, flag, token.value);
     if (flag.value === undefined && value === "false" && !("help" in flag)) continue;
     if ("refused" in flag) throw usageError(`${token.rawName} cannot be used: ${flag.refused}`, "");
     if ("noEffect" in flag) warn(`${token.rawName} has no effect: ${flag.noEffect}`, io);
     else given.set(flag.name, [...(given.get(flag.name) ?? []), value]);
   }
-  return { given, positionals };
+  return { given, positionals: split.positionals };
 }
 
-function valueOf({ name, value, bare }: PeerFlag, written: string | undefined, seeHelp: string): string {
-  if (value === undefined) {
+function valueOf(command: string, flag: PeerFlag, written: string | undefined): string {
+  if (flag.value === undefined) {
     const truth = truthOf(written ?? "true");
     if (truth !== null) return String(truth);
-    throw usageError(`--${name}: ${JSON.stringify(written)} is not true or false`, seeHelp);
+    throw usageError(`--${flag.name}: ${JSON.stringify(written)} is not true or false`, seeHelp(command));
   }
-  const text = written ?? bare;
-  if (text !== undefined) return text;
-  throw usageError(`--${name} needs a value`, `Write --${name} ${value}. ${seeHelp}`);
+  const text = written ?? flag.bare;
+  if (text === undefined) throw missingValue(command, flag);
+  return text;
 }
 
 /** Formats flags as a section of a help text. `flags` may also be loadswarm's own options, such as `SWARM_FLAGS`. */
