@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
-import { existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, linkSync, statSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { zstdCompressSync } from "node:zlib";
+import { packTar } from "modern-tar";
 import { BlobStore } from "../../../node/agent/files/blob-store.ts";
-import { ARCHIVE_MARK, archiveOf, unpackArchives } from "../../../node/engine/child/archive.ts";
+import { archiveOf, unpackArchives } from "../../../node/engine/child/archive.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 
@@ -58,16 +59,62 @@ it("an archive outlasts its run until its room is needed, and then leaves the di
   await until("the archive is deleted", () => !existsSync(path));
 });
 
+it("the same files give the same archive, and both names of a hard link arrive", async () => {
+  const [from, to] = [temporaryFolder(), temporaryFolder()];
+  writeFileSync(join(from, "a"), "text");
+  linkSync(join(from, "a"), join(from, "b"));
+  const long = `${"é".repeat(100)}/${"b".repeat(200)}`;
+  const files = [
+    [long, join(from, "a")],
+    ["b", join(from, "b")],
+    ["c", Buffer.from("text")],
+  ];
+  const archive = await archiveOf(files);
+  utimesSync(join(from, "a"), 5, 5);
+  assert.deepEqual(await archiveOf(files), archive);
+  writeFileSync(join(from, "archive"), archive);
+  await unpackArchives([join(from, "archive")], to, NEVER);
+  for (const [name] of files) assert.equal(readFileSync(join(to, name), "utf8"), "text");
+});
+
+it("a file that is missing is named", async () => {
+  await assert.rejects(archiveOf([["a", join(temporaryFolder(), "gone")]]), /cannot read .*gone/);
+});
+
+const inFormat = (format, content) =>
+  Buffer.concat([Buffer.from(`loadswarm archive ${format}\n`), zstdCompressSync(content)]);
+
+it("an archive of a run that 0.10 has started is unpacked", async (t) => {
+  const [store, to] = [new BlobStore(4096), temporaryFolder()];
+  t.after(() => store.close());
+  const { sha256 } = stored(store, inFormat(1, '[["a/b",3,true],["c",2,false]]\nabcde'), 7);
+  await unpackArchives([store.pathOf(sha256, "a")], to, NEVER);
+  const read = (name) => [readFileSync(join(to, name), "utf8"), statSync(join(to, name)).mode & 0o100];
+  assert.deepEqual([...read("a/b"), ...read("c")], ["abc", 0o100, "de", 0]);
+});
+
 it("a damaged archive, a name outside the folder and too large a content are refused", async () => {
   const folder = temporaryFolder();
-  for (const [text, message] of [
-    ['[["../a", 0, false]]\n', /invalid name or size/],
-    ['[["a", -1, false]]\n', /invalid name or size/],
-    ['[["a", 2000000000, false]]\n', /more than 1024 MiB/],
-    ['[["a", 5, false]]\nabc', /ends too early/],
-    ["[", /ends too early/],
+  const tar = (header, body) => packTar([{ header: { name: "a", size: 0, ...header }, body }]);
+  const whole = await tar({ size: 2000 }, "x".repeat(2000));
+  // The header claims 2,000,000,000 bytes, in digits that keep its checksum.
+  const large = Buffer.from(await tar({ size: 0o17 }, "x".repeat(0o17)));
+  large.write("17000000000", 124);
+  const files = Array.from({ length: 2 }, (_, i) => ({ header: { name: `${i}`, size: 0 } }));
+  for (const [format, content, message] of [
+    [2, await tar({ name: "../a" }), /invalid name/],
+    [2, await tar({ type: "symlink", linkname: "b" }), /kind of file/],
+    [2, await tar({ type: "link", linkname: "../archive" }), /outside/],
+    [2, large, /more than 1024 MiB/],
+    [2, whole.subarray(0, 1500), /truncated/],
+    [2, (await packTar(files)).subarray(0, 512), /truncated/],
+    [1, '[["../a", 0, false]]\n', /invalid name/],
+    [1, '[["a", -1, false]]\n', /invalid name/],
+    [1, '[["a", 2000000000, false]]\n', /more than 1024 MiB/],
+    [1, '[["a", 5, false]]\nabc', /ends too early/],
+    [1, "[", /ends too early/],
   ]) {
-    writeFileSync(join(folder, "archive"), Buffer.concat([ARCHIVE_MARK, zstdCompressSync(text)]));
+    writeFileSync(join(folder, "archive"), inFormat(format, content));
     await assert.rejects(unpackArchives([join(folder, "archive")], join(folder, "to"), NEVER), message);
   }
 });
