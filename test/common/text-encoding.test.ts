@@ -1,34 +1,61 @@
-// Tests that text is decoded as it was written, or refused with the line and the cause.
+// Tests that text is decoded as it was written, or refused with the cause.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { allFakers } from "@faker-js/faker";
+import iconv from "iconv-lite";
 import { decodeText, EncodingError } from "../../node/common/text-encoding.ts";
 import { ENCODINGS } from "../support/encodings.ts";
 import { forSeeds } from "../support/random.ts";
 
 const bytes = (text: string) => Buffer.from(text, "latin1");
 
+/** Returns tables of 1, 5 and 50 people with the names of a language. */
+function tablesIn(language) {
+  const faker = allFakers[language];
+  faker.seed(1);
+  const row = () => `${faker.person.lastName()},${faker.location.city()}\n`;
+  return [1, 5, 50].map((length) => `name,city\n${Array.from({ length }, row).join("")}`);
+}
+
 test("every encoding gives the text that was written", () => {
   for (const [name, encode] of Object.entries(ENCODINGS)) {
-    const western = ["", "token", "\r\nJosé,5 €\r\näöüß\n", "name\nx\n"];
-    const texts = name === "windows1252" ? western : [...western, "Имя\nЯна\n", "一上\n一一一\n", "a 🙂 \ufffd"];
-    for (const text of texts) assert.equal(decodeText(encode(text)), text, name);
+    const tables = ["de", "es", "pt_BR", "sv"].flatMap(tablesIn);
+    const western = ["", "token", "\r\nJosé,5 €\r\näöüß\n", `${"a\n".repeat(150_000)}Köln\n`, ...tables];
+    const others = [...tablesIn("ru"), ...tablesIn("ja"), "Имя\nЯна\n", "a 🙂 \ufffd"];
+    for (const text of name === "windows1252" ? western : [...western, ...others])
+      assert.ok(decodeText(encode(text)) === text, `${name}: ${text.slice(0, 50)}`);
   }
 });
 
 test("a zero byte in a value does not turn UTF-8 into UTF-16", () => {
-  for (const text of ["a\nb\0\n\n", "é\r\n\0\0\0"]) assert.equal(decodeText(Buffer.from(text)), text);
+  for (const text of ["id,name,city,street,postcode,note\nb\0\n\n", "é\r\n\0\0\0"])
+    assert.equal(decodeText(Buffer.from(text)), text);
+});
+
+test("a file in UTF-8 does not load the detector", () => {
+  const module = JSON.stringify(import.meta.resolve("../../node/common/text-encoding.ts"));
+  const script = `import(${module}).then(({ decodeText }) => {
+    const isLoaded = (bytes) => decodeText(bytes) && Object.keys(require.cache).some((file) => file.includes("chardet"));
+    console.log(JSON.stringify([isLoaded(Buffer.from("Köln")), isLoaded(Buffer.from("Köln", "latin1"))]));
+  })`;
+  assert.deepEqual(JSON.parse(execFileSync(process.execPath, ["-e", script])), [false, true]);
 });
 
 const REFUSED: [name: string, input: Buffer, message: RegExp][] = [
-  ["a mixture of encodings", bytes("a\nK\xc3\xb6ln\nJos\xe9\n"), /^line 3 is not valid UTF-8, although line 2 is/],
+  ["a mixture of encodings", bytes("a\nK\xc3\xb6ln\nJos\xe9\n"), /^line 3 is not valid UTF-8/],
   ["Windows-1252 behind the mark of UTF-8", bytes("\xef\xbb\xbfa\rJos\xe9\r"), /^line 2 is not valid UTF-8/],
-  ["Cyrillic in Windows-1251", bytes("a\n\xcc\xee\xf1\xea\xe2\xe0\n"), /^line 2 is neither UTF-8 nor/],
-  ["a byte that Windows-1252 lacks", bytes("M\x81ller"), /^line 1 is neither UTF-8 nor/],
-  ["half a surrogate pair", ENCODINGS.utf16leWithBom("a\n\ud83d\n"), /^line 2 has an incomplete character/],
-  ["truncated UTF-16", ENCODINGS.utf16be("a\nbc").subarray(0, -1), /^line 2 has an incomplete character/],
-  ["UTF-32", bytes("\xff\xfe\0\0a\0\0\0"), /UTF-32/],
-  ["a workbook", bytes("PK\x03\x04\x14\0"), /workbook/],
+  ["Cyrillic in Windows-1251", bytes("a\n\xcc\xee\xf1\xea\xe2\xe0\n"), /^line 2 .* not in Windows-1252/],
+  ["Japanese in Shift JIS", iconv.encode(tablesIn("ja")[1], "shiftjis"), /^line 2 .* not in Windows-1252/],
+  ["Chinese in GBK", iconv.encode(tablesIn("zh_CN")[1], "gbk"), /^line 2 .* not in Windows-1252/],
+  ["a byte that Windows-1252 lacks", bytes("M\x81ller"), /^line 1 .* not in Windows-1252/],
+  ["half a surrogate pair", ENCODINGS.utf16leWithBom("a\n\ud83d\n"), /not text in/],
+  ["truncated UTF-16", ENCODINGS.utf16be("a\nbc").subarray(0, -1), /not text in/],
+  ["UTF-32", bytes("\xff\xfe\0\0a\0\0\0"), /not text in/],
+  ["a workbook", bytes("PK\x03\x04\x14\0\x06\0\x08\0\0\0!\0b\xee\x9dh"), /not text in/],
+  ["a compressed file", gzipSync(tablesIn("de")[2]), /not text in/],
 ];
 
 for (const [name, input, message] of REFUSED) {

@@ -55,10 +55,7 @@ describe("remote write", () => {
 
   it("a token that becomes invalid fails the push and never reaches a header", async () => {
     const bearer = checkRemoteWrite(config({ tokenFile: SECRET }))!.receiver.authorization!;
-    // A zero byte makes the file look like damaged UTF-16, so it is refused before the token is checked.
-    writeFileSync(SECRET, "a\u0000b");
-    await assert.rejects(bearer(), /UTF-16/);
-    for (const none of ["", "two\nlines", "caf\u00e9", "a\u0001b"]) {
+    for (const none of ["", "two\nlines", "caf\u00e9", "a\u0000b", "a\u0001b"]) {
       writeFileSync(SECRET, none);
       await assert.rejects(bearer(), /does not contain a valid token/);
       assert.throws(() => checkRemoteWrite(config({ tokenFile: SECRET })), {

@@ -98,8 +98,8 @@ test("the variables of one file do not move the header of another", () => {
 test("bytes of an unknown encoding are refused with their line, except in comments", () => {
   const cyrillic = "\xcc\xee\xf1\xea\xe2\xe0";
   const bytes = (text: string) => Buffer.from(text, "latin1");
-  assert.throws(() => load(planWith("x", bytes(`a\n${cyrillic}\n`))), /t0\.csv: line 2 is neither UTF-8/);
-  assert.throws(() => load(bytes(planWith(cyrillic, "a\n1\n"))), /plan\.yaml: line 5 is neither UTF-8/);
+  assert.throws(() => load(planWith("x", bytes(`a\n${cyrillic}\n`))), /t0\.csv: line 2 is not valid UTF-8/);
+  assert.throws(() => load(bytes(planWith(cyrillic, "a\n1\n"))), /plan\.yaml: line 5 is not valid UTF-8/);
   const plan = `${planWith("x", "a\n1\n")}protos: [${file("a.proto", bytes(`// ${cyrillic}\nmessage A {}\n`))}]\n`;
   assert.equal(load(bytes(`# ${cyrillic}\n${plan}`)).document, load(plan).document);
 });
