@@ -1,145 +1,106 @@
-// Finds AWS credentials in the same order as the AWS SDK for Go, which Prometheus uses. The EC2 instance role is never
-// queried, so an agent without credentials fails at start-up.
+// Gets AWS credentials from the providers of Amazon's SDK, in the order of the SDK for Go, which Prometheus uses.
+//
+// The SDK's default chain has another order, and ends by asking the metadata service for the machine's role, which
+// an agent must not use. The providers read `process.env` themselves. They are loaded only when they are needed.
 
-import { invalidConfig } from "../../common/errors.ts";
-import { awsProfiles, type Profile } from "./aws-profiles.ts";
-import { type Keys, signedHeaders } from "./aws-signature.ts";
-import { credential, parsedReply, type Renewable, serviceAccountToken, tokenService } from "./cloud-credentials.ts";
+import type { Keys } from "./aws-signature.ts";
+import { credential, type Renewable, tokenService } from "./cloud-credentials.ts";
 
 /** Temporary keys are renewed this long before they expire, which covers a clock that is behind. */
 const RENEW_BEFORE_MS = 300_000;
-/** As in the AWS SDKs, a pod's token is sent over plain HTTP only to loopback or the ECS and EKS credential agents. */
-const PLAIN_HOSTS = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])$/;
+/** The SDK would wait only a second for a pod's credential agent, which has to ask Amazon first. */
+const AGENT_TIMEOUT_MS = 10_000;
+const REMEDY = "let the role trust the pod's service account, or the identity that assumes it";
 
-type Source = () => Promise<Renewable<Keys>>;
+type Environment = NodeJS.ProcessEnv;
 
-export class AwsCredentials {
-  readonly #env: NodeJS.ProcessEnv;
-  readonly #region: string;
-
-  constructor(env: NodeJS.ProcessEnv, region: string) {
-    this.#env = env;
-    this.#region = region;
-  }
-
-  /** Finds credentials, and uses them to assume the IAM `role` if one is given. @throws LoadswarmError CONFIG_INVALID */
-  source(role: string | null): Source {
-    const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN: own, AWS_PROFILE: profile } = this.#env;
-    const found =
-      this.#ofVariables() ??
-      (file && own ? this.#ofWebIdentity(own, file) : null) ??
-      this.#ofProfile(profile || "default", awsProfiles(this.#env), [], !profile) ??
-      this.#ofContainer();
-    if (found !== null) return role ? this.#assumed(role, found) : found;
-    throw invalidConfig(
-      "--remote-write-auth sigv4 found no credentials",
-      "give the service account a role by EKS Pod Identity or eks.amazonaws.com/role-arn, set AWS_PROFILE, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    );
-  }
-
-  #ofVariables(): Source | null {
-    return fixedKeys((name) => this.#env[name.toUpperCase()]);
-  }
-
-  /** `path` lists the profiles that led here through `source_profile`, to detect cycles. */
-  #ofProfile(name: string, all: ReadonlyMap<string, Profile>, path: string[], isOptional = false): Source | null {
-    const profile = all.get(name);
-    const invalid = (problem: string): Error =>
-      invalidConfig(
-        `the AWS profile ${name} ${problem}`,
-        "give it keys, or role_arn with source_profile, credential_source or web_identity_token_file",
-      );
-    if (path.includes(name)) throw invalid("is its own source");
-    const keys = fixedKeys((key) => profile?.get(key));
-    const role = profile?.get("role_arn");
-    if (profile === undefined || role === undefined || (keys !== null && path.length > 0)) {
-      const other = ["credential_process", "sso_session", "sso_start_url"].find((key) => profile?.has(key));
-      if (keys === null && other !== undefined) throw invalid(`uses ${other}, which is not supported`);
-      if (keys !== null || isOptional) return keys;
-      throw invalid(profile === undefined ? "does not exist" : "has no credentials");
-    }
-    if (profile.has("mfa_serial")) throw invalid("uses mfa_serial, which is not supported");
-    const [file, from, kind] = ["web_identity_token_file", "source_profile", "credential_source"].map((key) =>
-      profile.get(key),
-    );
-    if (file !== undefined) return this.#ofWebIdentity(role, file, profile);
-    let first: Source | null = null;
-    if (from !== undefined) first = from === name ? keys : this.#ofProfile(from, all, [...path, name]);
-    else if (kind === "EcsContainer") first = this.#ofContainer();
-    else if (kind === "Environment") first = this.#ofVariables();
-    if (first === null) throw invalid("has no credentials with which to assume its role");
-    return this.#assumed(role, first, profile);
-  }
-
-  /** Gets credentials from the container credentials endpoint, which both EKS Pod Identity and ECS provide. */
-  #ofContainer(): Source | null {
-    const env = this.#env;
-    const path = env["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"];
-    const address = path ? `http://169.254.170.2${path}` : env["AWS_CONTAINER_CREDENTIALS_FULL_URI"];
-    if (!address) return null;
-    const url = URL.parse(address);
-    if (url?.protocol !== "https:" && !(url?.protocol === "http:" && PLAIN_HOSTS.test(url.hostname))) {
-      const hint = "use https://, or the address that EKS Pod Identity sets";
-      throw invalidConfig("AWS_CONTAINER_CREDENTIALS_FULL_URI is not an address that may get the pod's token", hint);
-    }
-    const ask = tokenService(address, env, "associate the pod's service account with a role in EKS Pod Identity");
-    const file = env["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"];
-    return async () => {
-      const authorization = file ? await serviceAccountToken(file) : env["AWS_CONTAINER_AUTHORIZATION_TOKEN"];
-      const reply = parsedReply(await ask(authorization ? { authorization } : {}));
-      return temporaryKeys((name) => reply[name === "SessionToken" ? "Token" : name]);
-    };
-  }
-
-  #ofWebIdentity(role: string, file: string, profile?: Profile): Source {
-    const ask = tokenService(this.#sts(), this.#env, `let ${role} trust the pod's service account`);
-    return async () => {
-      const form = this.#form("AssumeRoleWithWebIdentity", role, profile);
-      form.set("WebIdentityToken", await serviceAccountToken(file));
-      return keysIn(await ask({}, form));
-    };
-  }
-
-  #assumed(role: string, first: Source, profile?: Profile): Source {
-    const sts = this.#sts();
-    const ask = tokenService(sts, this.#env, `allow the first identity sts:AssumeRole, and let ${role} trust it`);
-    const form = this.#form("AssumeRole", role, profile);
-    if (profile?.has("external_id")) form.set("ExternalId", profile.get("external_id")!);
-    return async () => {
-      const [body, { value }] = [Buffer.from(String(form)), await first()];
-      return keysIn(await ask(signedHeaders(new URL(sts), body, value, `${this.#region}/sts`, new Date()), form));
-    };
-  }
-
-  #form(action: string, role: string, profile: Profile | undefined): URLSearchParams {
-    const session = profile?.get("role_session_name") ?? (this.#env["AWS_ROLE_SESSION_NAME"] || "loadswarm");
-    return new URLSearchParams({ Action: action, Version: "2011-06-15", RoleArn: role, RoleSessionName: session });
-  }
-
-  #sts(): string {
-    const domain = this.#region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
-    const { AWS_ENDPOINT_URL_STS: own, AWS_ENDPOINT_URL: common } = this.#env;
-    return own || common || `https://sts.${this.#region}.${domain}/`;
-  }
+/** These are the fields that the SDK's HTTP handlers get. */
+interface SdkRequest {
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
+  readonly path: string;
+  readonly query?: Record<string, string>;
+  readonly headers: Record<string, string>;
+  readonly body?: string;
 }
 
-function fixedKeys(read: (name: string) => string | undefined): Source | null {
-  const [id, secret, token] = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].map(read);
-  if (!id || !secret) return null;
-  return async () => ({
-    value: { id: credential(id, "key"), secret, token: token ? credential(token, "session token") : undefined },
-    renewAtMs: Infinity,
-  });
+export async function awsProfiles(): Promise<Record<string, Record<string, string | undefined> | undefined>> {
+  return (await import("@smithy/core/config")).parseKnownFiles({ ignoreCache: true });
 }
 
-function keysIn(xml: string): Renewable<Keys> {
-  return temporaryKeys((name) => new RegExp(`<${name}>\\s*([^<\\s]*)`).exec(xml)?.[1]);
+export function hasContainerIdentity(env: Environment): boolean {
+  return Boolean(env["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] || env["AWS_CONTAINER_CREDENTIALS_FULL_URI"]);
 }
 
-function temporaryKeys(read: (name: string) => unknown): Renewable<Keys> {
-  const field = (name: string): string => credential(read(name), name);
+/** Finds credentials, and uses them to assume the IAM `role` if one is given. */
+export async function awsKeys(env: Environment, region: string, role: string | null): Promise<Renewable<Keys>> {
+  const client = { requestHandler: handlerOf(env), maxAttempts: 1 };
+  let found = await firstCredentials(env, client, region);
+  if (role) {
+    found = await (
+      await import("@aws-sdk/credential-providers")
+    ).fromTemporaryCredentials({
+      masterCredentials: found,
+      params: { RoleArn: role, RoleSessionName: sessionOf(env) },
+      clientConfig: { ...client, region },
+    })();
+  }
+  const { accessKeyId, secretAccessKey: secret, sessionToken, expiration } = found;
   return {
-    value: { id: field("AccessKeyId"), secret: field("SecretAccessKey"), token: field("SessionToken") },
-    renewAtMs: Date.parse(field("Expiration")) - RENEW_BEFORE_MS,
+    value: { id: credential(accessKeyId, "key"), secret, token: sessionToken && credential(sessionToken, "token") },
+    renewAtMs: (expiration?.getTime() ?? Infinity) - RENEW_BEFORE_MS,
+  };
+}
+
+async function firstCredentials(
+  env: Environment,
+  client: object,
+  region: string,
+): Promise<{ accessKeyId: string; secretAccessKey: string; sessionToken?: string; expiration?: Date }> {
+  // The SDK's provider for variables would not see the keys that come from k6's variables.
+  const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey, AWS_SESSION_TOKEN: token } = env;
+  if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, ...(token && { sessionToken: token }) };
+  const sdk = await import("@aws-sdk/credential-providers");
+  // A region in `clientConfig` would replace the region of an SSO session.
+  const options = {
+    clientConfig: client,
+    parentClientConfig: { ...client, region },
+    timeout: AGENT_TIMEOUT_MS,
+    maxRetries: 0,
+  };
+  if (env["AWS_WEB_IDENTITY_TOKEN_FILE"] && env["AWS_ROLE_ARN"])
+    return sdk.fromTokenFile({ ...options, roleSessionName: sessionOf(env) })();
+  await refuseInstanceRole(env["AWS_PROFILE"] || "default");
+  const ofProfile = sdk.fromIni({ ...options, ignoreCache: true });
+  const isProfileOnly = env["AWS_PROFILE"] || !hasContainerIdentity(env);
+  return isProfileOnly ? ofProfile() : sdk.createCredentialChain(ofProfile, sdk.fromHttp(options))();
+}
+
+/** The SDK follows such a profile to the metadata service even if AWS_EC2_METADATA_DISABLED is set. */
+async function refuseInstanceRole(first: string): Promise<void> {
+  const profiles = await awsProfiles();
+  const names = new Set([first]);
+  for (const name of names) {
+    const { credential_source: source, source_profile: next = name } = profiles[name] ?? {};
+    if (source === "Ec2InstanceMetadata")
+      throw new Error(`the AWS profile ${name} uses the machine's instance role, which is not supported`);
+    names.add(next);
+  }
+}
+
+function sessionOf(env: Environment): string {
+  return env["AWS_ROLE_SESSION_NAME"] || "loadswarm";
+}
+
+/** Sends the SDK's requests through the proxy of the pushes, which its own handler would ignore. */
+function handlerOf(env: Environment) {
+  return {
+    async handle({ protocol, hostname, port, path, query, headers, body }: SdkRequest) {
+      const url = new URL(`${protocol}//${hostname}${port ? `:${port}` : ""}${path}`);
+      url.search = String(new URLSearchParams(query));
+      const reply = await tokenService(url.href, env, REMEDY)(headers, body);
+      return { response: { statusCode: 200, headers: {}, body: Buffer.from(reply) } };
+    },
   };
 }

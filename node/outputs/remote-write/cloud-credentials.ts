@@ -39,8 +39,8 @@ export async function serviceAccountToken(file: string): Promise<string> {
   return (await readFile(file, "utf8")).trim();
 }
 
-/** Sends a POST with `form`, or a GET if there is no form, and resolves to the body of the reply. */
-export type TokenService = (headers: Record<string, string>, form?: URLSearchParams) => Promise<string>;
+/** Sends a POST if there is a `body`, which is a form by default, or else a GET. Resolves to the body of the reply. */
+export type TokenService = (headers: Record<string, string>, body?: URLSearchParams | string) => Promise<string>;
 
 /**
  * If the service refuses a request, the error includes the service's reason and `remedy`. `tls` is called for each
@@ -57,17 +57,17 @@ export function tokenService(
     throw invalidConfig(`the token service ${address} is not an HTTP URL`, "correct the variable that names it");
   const { origin, pathname, search } = url;
   const proxy = proxyFor(url, env);
-  return async (headers, form) => {
+  return async (headers, sent) => {
     const dispatcher = dispatcherFor(origin, proxy, await tls(), { maxResponseSize: MAX_REPLY_BYTES });
-    const content = form && { "content-type": "application/x-www-form-urlencoded" };
+    const content = sent && { "content-type": "application/x-www-form-urlencoded" };
     let status: number, text: string;
     try {
       const { statusCode, body } = await dispatcher.request({
         origin,
         path: pathname + search,
-        method: form ? "POST" : "GET",
-        headers: { ...headers, ...content },
-        body: form ? String(form) : null,
+        method: sent ? "POST" : "GET",
+        headers: { ...content, ...headers },
+        body: sent ? String(sent) : null,
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
       status = statusCode;

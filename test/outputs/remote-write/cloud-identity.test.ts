@@ -1,4 +1,5 @@
 // Checks pushes with a cloud identity against a token service and a receiver on loopback.
+// Process: its own, because it sets the variables that Amazon's SDK reads.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -8,10 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, it } from "node:test";
-import { awsIdentity } from "../../../node/outputs/remote-write/aws-identity.ts";
 import { signedHeaders } from "../../../node/outputs/remote-write/aws-signature.ts";
 import { azureIdentity } from "../../../node/outputs/remote-write/azure-identity.ts";
 import { createHttpPost } from "../../../node/outputs/remote-write/http-post.ts";
+import { identityAt, stsReply } from "./amazon.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-identity-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -29,15 +30,14 @@ const hasBearer = ({ headers }) => headers.authorization === "Bearer t";
 const CLOUDS = {
   "a web identity": {
     identity: (url) =>
-      awsIdentity(new URL("/write", url), {
+      identityAt(url, {
         AWS_REGION: "eu-west-1",
         AWS_ROLE_ARN: "role",
         AWS_WEB_IDENTITY_TOKEN_FILE: file,
         AWS_ENDPOINT_URL_STS: url,
       }),
-    isEntitled: (_, form) => form.get("WebIdentityToken") === "jwt" && form.get("RoleArn") === "role",
-    reply: `<AccessKeyId>k</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>
-      <Expiration>2999-01-01T00:00:00Z</Expiration>`,
+    isEntitled: (_, form) => form.get("WebIdentityToken").trim() === "jwt" && form.get("RoleArn") === "role",
+    reply: stsReply("AssumeRoleWithWebIdentity", "k"),
     isSigned({ url, headers }, body) {
       const at = new Date(headers["x-amz-date"].replace(/(....)(..)(..T..)(..)/, "$1-$2-$3:$4:"));
       const keys = { id: "k", secret: "s", token: "t" };
