@@ -1,4 +1,6 @@
 // Asks a SOCKS5 proxy for a connection (RFC 1928), with a user name and password if it wants them (RFC 1929).
+//
+// The package `socks` never clears its timer, and so keeps 13 kB of each closed connection for 30 seconds.
 
 import { isIP, type Socket } from "node:net";
 import { RequestError } from "../metrics/errors/outcome.ts";

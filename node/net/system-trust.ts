@@ -1,4 +1,7 @@
 // Makes TLS connections trust the authorities of the operating system, besides those that Node brings.
+//
+// On Linux this reads the files itself. `tls.getCACertificates("system")` would add 40 ms to the start of every script,
+// and finds nothing if SSL_CERT_DIR lists several folders, as it may for k6.
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -32,7 +35,6 @@ export function trustSystem(): void {
   if (isTrusted) return;
   isTrusted = true;
   const tls = process.getBuiltinModule("node:tls");
-  // Skip this call on Linux, where it takes 90 ms to parse hundreds of certificates that Node already has.
   const ofKeychain = HAS_KEYCHAIN ? tls.getCACertificates("system") : [];
   trust([...ownCertificates(), ...ofKeychain]);
 }
