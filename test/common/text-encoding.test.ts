@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { allFakers } from "@faker-js/faker";
-import iconv from "iconv-lite";
+import * as iconv from "iconv-lite";
 import { decodeText, EncodingError } from "../../node/common/text-encoding.ts";
 import { ENCODINGS } from "../support/encodings.ts";
 import { forSeeds } from "../support/random.ts";

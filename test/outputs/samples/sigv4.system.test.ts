@@ -1,14 +1,15 @@
-// Pushes with k6's variables for SigV4 to a receiver that computes each signature itself.
+// Pushes with k6's variables for SigV4, or with a web identity, to a receiver that computes each signature itself.
 
 import assert from "node:assert/strict";
 import { createHmac, hash } from "node:crypto";
 import { it } from "node:test";
 import { scriptFile } from "../../engine/sandbox/support.ts";
 import { startTarget } from "../../engine/support.ts";
-import { shell } from "../../support/cli.ts";
+import { loadswarmWith, shell } from "../../support/cli.ts";
 import { COMMAND } from "../../support/program.ts";
+import { stsReply } from "../remote-write/amazon.ts";
 
-function isSigned({ url, headers }, body, token) {
+function isSigned({ url, headers }, body, token, secret = "the-secret") {
   const pattern =
     /^AWS4-HMAC-SHA256 Credential=the-id\/(\d{8}\/eu-north-1\/aps\/aws4_request), SignedHeaders=(.+), Signature=(.+)$/;
   const [, scope, names, signature] = pattern.exec(headers.authorization) ?? [];
@@ -17,7 +18,7 @@ function isSigned({ url, headers }, body, token) {
   const request = ["POST", url, "", ...lines, "", names, hash("sha256", body)].join("\n");
   const text = ["AWS4-HMAC-SHA256", headers["x-amz-date"], scope, hash("sha256", request)].join("\n");
   const sign = (key, part) => createHmac("sha256", key).update(part).digest();
-  return [...scope.split("/"), text].reduce(sign, "AWS4the-secret").toString("hex") === signature;
+  return [...scope.split("/"), text].reduce(sign, `AWS4${secret}`).toString("hex") === signature;
 }
 
 for (const [command, token] of [["k6 run", "the-token"], ["run --agents 2"]]) {
@@ -42,3 +43,33 @@ for (const [command, token] of [["k6 run", "the-token"], ["run --agents 2"]]) {
     assert.doesNotMatch(stderr, /has no effect/);
   });
 }
+
+it("loadswarm run signs with the keys that Amazon's SDK gets for a web identity and a second role", async () => {
+  const [actions, pushes] = [[], []];
+  await using amazon = await startTarget(async (request, response) => {
+    const body = Buffer.concat(await request.toArray());
+    if (request.url === "/write") {
+      pushes.push(isSigned(request, body, "t", "s"));
+      return response.writeHead(204).end();
+    }
+    const action = new URLSearchParams(body.toString()).get("Action");
+    actions.push(action);
+    return response.end(stsReply(action, action === "AssumeRole" ? "the-id" : "first"));
+  });
+  const script = scriptFile("export default function () {}");
+  const env = {
+    AWS_REGION: "eu-north-1",
+    AWS_ROLE_ARN: "first",
+    AWS_WEB_IDENTITY_TOKEN_FILE: script,
+    AWS_ENDPOINT_URL: amazon.url,
+    LOADSWARM_REMOTE_WRITE_URL: `${amazon.url}/write`,
+    LOADSWARM_REMOTE_WRITE_AUTH: "sigv4",
+    LOADSWARM_REMOTE_WRITE_ROLE: "arn:aws:iam::1:role/second",
+  };
+  const { code, stderr } = await loadswarmWith(env, "run", script);
+  assert.deepEqual(
+    [code, [...new Set(pushes)], actions],
+    [0, [true], ["AssumeRoleWithWebIdentity", "AssumeRole"]],
+    stderr,
+  );
+});
