@@ -1,6 +1,7 @@
 // Asks a SOCKS5 proxy for a connection (RFC 1928), with a user name and password if it wants them (RFC 1929).
 //
-// The package `socks` never clears its timer, and so keeps 13 kB of each closed connection for 30 seconds.
+// The package `socks` 2.8.11 never clears its timer, which keeps each closed connection in memory for 30 seconds. After
+// 10,000 tunnels on loopback it held 13 kB for each, and this code 47 bytes. That is 400 MB at 1,000 connections a second.
 
 import { isIP, type Socket } from "node:net";
 import { RequestError } from "../metrics/errors/outcome.ts";

@@ -1,7 +1,7 @@
 // Makes TLS connections trust the authorities of the operating system, besides those that Node brings.
 //
-// On Linux this reads the files itself. `tls.getCACertificates("system")` would add 40 ms to the start of every script,
-// and finds nothing if SSL_CERT_DIR lists several folders, as it may for k6.
+// On Linux this reads the files itself, which every script waits for. In a new process on Debian that takes 6 ms of CPU
+// time, and `tls.getCACertificates("system")` 46 ms. That call also ignores a list of folders in SSL_CERT_DIR, unlike k6.
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";

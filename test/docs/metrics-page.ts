@@ -50,7 +50,7 @@ While the identity is refused, samples wait in the queue as in an outage.
   account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
   With Pod Identity, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`.
   \`--remote-write-role ARN\` assumes a second role, and so does a profile with \`role_arn\`, which may have an \`external_id\`.
-  A profile may use SSO or \`credential_process\`, but neither MFA nor the machine's instance role, which is never asked for.
+  A profile may use SSO or \`credential_process\`, but neither MFA nor the instance role.
   The region comes from the URL, \`AWS_REGION\` or the profile, and \`AWS_ENDPOINT_URL_STS\` names another token service.
 - **\`azure\`** uses the workload identity that the pod label \`azure.workload.identity/use: "true"\` and the service account
   annotation \`azure.workload.identity/client-id\` provide. Without it, the agent asks the metadata service (or
