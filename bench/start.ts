@@ -21,26 +21,28 @@ import { findTool } from "./peers/tools.ts";
 
 const TIMEOUT_MS = 60_000;
 const AGENTS = 3;
+/** No start may get slower. Rounds of one version differ by this much, so a lower value would report noise. */
+const NO_SLOWER = 1.05;
 
 interface Row {
   /** Without a script, the command gets the target's URL. */
   readonly script?: string;
   readonly isTls?: true;
   readonly isPublished?: true;
-  /** The times should be at most these multiples of release 0.9's. */
+  /** The times should be at most these multiples of the last release's. */
   readonly goals: Partial<Times>;
 }
 
 const TEN_VUS = `${GET_AND_CHECK}export const options = { vus: 10, iterations: 10 };`;
 const ROWS: Readonly<Record<string, Row>> = {
-  "one-vu": { script: GET_AND_CHECK, goals: { firstMs: 0.6, exitMs: 0.45 } },
-  "ten-vus": { script: TEN_VUS, goals: { firstMs: 0.75 } },
+  "one-vu": { script: GET_AND_CHECK, goals: { firstMs: NO_SLOWER, exitMs: NO_SLOWER } },
+  "ten-vus": { script: TEN_VUS, goals: { firstMs: NO_SLOWER } },
   "setup-https": {
     script: `${GET_AND_CHECK}export function setup() { http.get(__ENV.BASE + "/setup"); return { token: 1 }; }`,
     isTls: true,
-    goals: { firstMs: 0.55 },
+    goals: { firstMs: NO_SLOWER },
   },
-  publish: { script: TEN_VUS, isPublished: true, goals: { firstMs: 0.75 } },
+  publish: { script: TEN_VUS, isPublished: true, goals: { firstMs: NO_SLOWER } },
   url: { goals: {} },
 };
 

@@ -184,6 +184,8 @@ describe("a rolling upgrade from the last release", { skip }, () => {
     const count = received.length;
     // A second run would be published within half a second, and would have begun after this time.
     await sleep(4000);
+    // This fails if both releases make the same plan. The file then needs something that they compile differently.
+    assert.match(agents[0].log, /is not published again/);
     assert.ok(received.length > count, "the upgraded agents carry the run");
     assert.deepEqual(await statesAt(agents[0]), ["running"]);
     assert.equal(pathsOf("other").filter((path) => path.endsWith("setup")).length, 1);
