@@ -1,5 +1,4 @@
-// Tests against nginx's log that real agents send the planned load once, although they stall, join and leave, and beside
-// an agent of the last release.
+// Tests against nginx's log that real agents send the planned load once, although they stall, join and leave.
 // Kind: real-time, because it holds the busiest second to its bound.
 
 import assert from "node:assert/strict";

@@ -1,4 +1,5 @@
 // Replaces real agents of the last release one by one, and checks by the target's requests that no load is lost or repeated.
+// Kind: real-time, because an agent that is starved of CPU while it leaves may lose iterations.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -110,6 +111,7 @@ describe("a rolling upgrade from the last release", { skip }, () => {
     );
 
   function assertEachOnce(name, iterations) {
+    assert.equal(new Set(pathsOf(name)).size, pathsOf(name).length, "no iteration is repeated");
     const wanted = ["setup", ...Array(iterations).keys()].map((end) => `/${name}/${end}`);
     assert.deepEqual(pathsOf(name).sort(), wanted.sort());
   }
