@@ -11,11 +11,11 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
-import { withOutcome } from "../summary/judging/verdict.ts";
+import { withOutcome } from "../summary/judging/judge.ts";
 import { withoutTables } from "../summary/live-tables.ts";
 import { hasEnded } from "../summary/state.ts";
 import type { CheckedConfig } from "./config/config.ts";
-import type { History } from "./history/history.ts";
+import type { History, JudgedSummary } from "./history/history.ts";
 import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { type Logger } from "./log.ts";
 import type { AgentMetrics } from "./metrics/agent-metrics.ts";
@@ -96,8 +96,10 @@ export class Results {
    * the time series that the cursor `seriesAfter` covers. Throws RUN_UNKNOWN.
    */
   async summary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
-    const summary = await this.#bestSummary(run, tablesAtSeconds, seriesAfter);
-    return summary.outcome === undefined ? withOutcome(summary) : summary;
+    const { summary, judgement } = await this.#bestSummary(run, tablesAtSeconds, seriesAfter);
+    return judgement === undefined
+      ? summary
+      : (await import("./history/stored-run.ts")).withJudgement(summary, judgement);
   }
 
   /**
@@ -106,27 +108,26 @@ export class Results {
    */
   async judge(run: string, added: Judgement): Promise<Summary> {
     const [history, { checkJudgement }] = await Promise.all([this.loadHistory(), import("./history/judgements.ts")]);
-    const summary = await this.#bestSummary(run);
-    checkJudgement(summary, added);
-    if (added.outcome === undefined || summary.outcome === undefined) {
+    const known = await this.#bestSummary(run);
+    checkJudgement(known, added);
+    if (added.outcome === undefined || known.judgement?.outcome === undefined) {
       const record = this.#shell.machine.runs.get(run);
-      await history.judge(record === undefined ? await this.#stored(run) : { record, summary }, added);
-      if (added.baseline !== undefined) this.#options.compared(summary.run, added.baseline.result);
+      await history.judge(record === undefined ? await this.#stored(run) : { record, ...known }, added);
+      if (added.baseline !== undefined) this.#options.compared(known.summary.run, added.baseline.result);
     }
     return this.summary(run);
   }
 
-  async #bestSummary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
+  async #bestSummary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<JudgedSummary> {
     const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) return this.#stored(run).then(({ summary, judgement }) => ({ ...summary, ...judgement }));
+    if (record === undefined) return this.#stored(run);
     const summary = await this.gather(run, tablesAtSeconds, seriesAfter).catch(async (error: unknown) => {
       // Fall back to the history: an agent can know a run of an earlier swarm without having any of its results.
       const stored = await this.#history?.readOf(record);
       if (!stored) throw error;
       return stored.summary;
     });
-    if (!hasEnded(summary)) return summary;
-    return this.#history?.settle(record, summary) ?? summary;
+    return (hasEnded(summary) ? this.#history?.settle(record, summary) : undefined) ?? { summary };
   }
 
   /** Returns the plan of a run with its credentials masked. Throws RUN_UNKNOWN. */
@@ -175,7 +176,7 @@ export class Results {
     if (reply.isFolded && !isLive) return this.gather(run);
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
-    if (!isLive) return summary;
+    if (!isLive) return withOutcome(summary);
     return { ...summary, ...this.waitingOf(run), ...(!this.#shell.machine.hasQuorum() && { noQuorum: true }) };
   }
 

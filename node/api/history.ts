@@ -55,12 +55,12 @@ export function historyRoutes(server: FastifyInstance, agent: () => Agent): void
 
 /** Throws USAGE unless the body has an `outcome`, and at most `baseline` and `observed` besides. */
 async function verdictIn(body: string): Promise<Judgement> {
-  const [v, { BASELINE, OBSERVED, OUTCOME }] = await Promise.all([
+  const [v, { BASELINE, GIVEN_OUTCOME, OBSERVED }] = await Promise.all([
     import("valibot"),
     import("../common/summary-schema.ts"),
   ]);
   const verdict = v.strictObject({
-    outcome: OUTCOME,
+    outcome: GIVEN_OUTCOME,
     baseline: v.exactOptional(BASELINE),
     observed: v.exactOptional(OBSERVED),
   });

@@ -8,8 +8,9 @@ import { boundedBody } from "../common/bounded-body.ts";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
-import type { Summary } from "../core/summary-type.ts";
+import type { StoredSummary, Summary } from "../core/summary-type.ts";
 import { parseObject } from "../plan/syntax/is-map.ts";
+import { upgraded } from "../summary/upgrade.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
 import { LateError, type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
 
@@ -205,7 +206,7 @@ export async function fetchSummary(
   });
   const query = known.size === 0 ? "" : `?${known}`;
   const json = await caller.call({ method: "GET", path: runPath(run) + query, isGathered: true });
-  if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
+  if (json["schema"] === "loadswarm.summary/1") return upgraded(json as unknown as StoredSummary);
   throw unexpectedResponse(`run ${run}: the agent's response is not a loadswarm.summary/1 document`);
 }
 

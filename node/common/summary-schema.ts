@@ -237,11 +237,13 @@ export const MOVED_SERIES = v.object({
 });
 
 export const BASELINE = v.object({
-  /** "none" if `--max-worse` was not given, or if there is no earlier run to compare with. */
+  /** "none" if `--max-worse` was not given. */
   result: v.picklist(["passed", "failed", "incomplete", "none"]),
   runs: v.array(v.string()),
   worse: v.array(REGRESSION),
   notes: v.array(v.string()),
+  /** Set if the test had no earlier run. With `--max-worse` the result is "incomplete", yet the run becomes a baseline. */
+  first: flag,
   /** Up to 250 of the compared figures, whether or not they changed. */
   changes: optional(v.array(CHANGE)),
   /** If the run looks worse, up to five series of `--observe` that changed too. */
@@ -260,13 +262,46 @@ export const BASELINE = v.object({
   source: optional(v.array(v.string())),
 });
 
-/** The result is "incomplete" if the target was not tested as planned, for example because load was not sent. */
+/**
+ * A run has passed only if it shows all four: the `test` ran as written, the `load` was sent, the `target` served it, and
+ * the `thresholds` saw the run.
+ */
+export const CLAIM = v.picklist(["test", "load", "target", "thresholds"]);
+
+/** Something that the verdict has noticed in a run. */
+export const FINDING = v.object({
+  topic: v.string(),
+  /** The claim that the finding denies, or null if it decides nothing. */
+  claim: v.nullable(CLAIM),
+  text: v.string(),
+  /** The exit code of a run that the finding decides, and the few words with which a list of runs shows that run. */
+  exitCode: optional(v.number()),
+  label: optional(v.string()),
+  /** Set if `loadswarm k6`, `locust`, `artillery` and `jmeter` leave the finding out of their exit code. */
+  strict: flag,
+  /** Set if the finding is one of the outcome's `reasons`. */
+  reason: flag,
+  /** The finding's text among a report's warnings, if it is listed there. */
+  warning: optional(v.string()),
+});
+
+/** The result is "failed" if the target or the test's own code did wrong, and "incomplete" if the test could not tell. */
 export const OUTCOME = v.object({
   result: v.picklist(["passed", "failed", "incomplete"]),
+  /** It is 0 only if the run has passed, except in an outcome that a release before 0.11 has given. */
   exitCode: v.number(),
   /** Why the run did not pass, with the most serious reason first. */
   reasons: v.array(v.string()),
+  /** The first line of a report, without its first word. */
+  headline: v.string(),
+  /** The most serious comes first, and the first one with a `claim` has decided the run. */
+  findings: v.array(FINDING),
+  /** Set if a command has judged the run by more than the agents know, such as its baselines. */
+  byCommand: flag,
 });
+
+/** An outcome as an earlier release has stored it, or as a program sends it. summary/upgrade.ts completes it. */
+export const GIVEN_OUTCOME = v.partial(OUTCOME, ["headline", "findings"]);
 
 /** One entry of the timeline: a time in which something went wrong, and on which side. */
 export const PERIOD = v.object({
@@ -342,9 +377,7 @@ export const THRESHOLD_RESULT = v.object({
   metric: v.string(),
   expression: v.string(),
   ok: v.boolean(),
-  /**
-   * The value is null if the metric has no samples. The threshold then passes, unless no request ever got a response.
-   */
+  /** The value is null if the metric has no samples. A finished run has then not passed, even if `ok` is true. */
   value: v.nullable(v.number()),
   /** Set if the threshold's selector matched nothing. `value` is then null, or 0 for a counter. */
   noData: flag,
@@ -352,6 +385,8 @@ export const THRESHOLD_RESULT = v.object({
   windowSeconds: optional(amount),
   /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level: optional(v.literal("warn")),
+  /** Set if the test has no such threshold of its own. It judges what the test's own thresholds do not select. */
+  default: flag,
 });
 
 /** The results of a locustfile in the form of Locust's statistics. `method` is the type of a request. */
@@ -451,7 +486,10 @@ export const SUMMARY = v.object({
   script: flag,
   /** This is present if the run executes code of the user, in any language. */
   hasCode: flag,
-  /** `verdict` covers only the thresholds. `outcome` covers the whole run, and is present once the run has ended. */
+  /**
+   * `verdict` covers only the thresholds, and is "none" if only default ones have held. `outcome` covers the whole run,
+   * and is present once the run has ended.
+   */
   verdict: v.picklist(["pass", "fail", "none"]),
   outcome: optional(OUTCOME),
   /** The comparison that a command with `--baseline` has made. The agents store it with the run. */
@@ -550,6 +588,8 @@ export const SUMMARY = v.object({
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
   /** These agents refused the run or were not ready, for all or part of it, and sent no load in that time. At most ten are listed. */
   unready: optional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
+  /** The exit code that a locustfile has set, unless it is 0. */
+  exitCodeOfTest: optional(amount),
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
   markedFailed: optional(v.object({ reason: v.string() })),
   /**
@@ -565,8 +605,6 @@ export const SUMMARY = v.object({
   unsetLibraryVariables: optional(v.array(v.string())),
   /** The unset variables that are set in the user's shell but were not passed on. Added by the command line. */
   unsentVariables: optional(v.array(v.string())),
-  /** Present beside the `unsetVariables` of a k6 script, for which an unsent one gives only a warning. */
-  mayLackVariables: flag,
   /** Files that the test did not find, and patterns of what it listed, with the number of matches on the agents. */
   missedFiles: optional(v.array(v.object({ name: v.string(), found: amount }))),
   /** Modules that a locustfile's Python did not find. `isOfTest` is false if only a library tried to import one. */
@@ -780,3 +818,6 @@ export const SUMMARY = v.object({
   /** The same as `seriesOmitted`, for `recent`. */
   recentOmitted: optional(amount),
 });
+
+/** A summary of any release. */
+export const STORED_SUMMARY = v.object({ ...SUMMARY.entries, outcome: optional(GIVEN_OUTCOME) });

@@ -18,8 +18,6 @@ export interface Traits {
   readonly hasRatesOfWholeRun?: true;
   /** Thresholds select `data_sent` and `data_received` by the tags of iterations, and not by those of requests. */
   readonly tagsTrafficByIteration?: true;
-  /** A variable of the user's that the code reads and does not get gives only a warning. */
-  readonly mayLackVariables?: true;
   /** The number of VUs is decided at run time, so only the agents know how many were planned. */
   readonly hasLiveVus?: boolean;
   /** The test's processes exchange messages with the CLI process that watches the run. */

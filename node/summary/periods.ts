@@ -2,7 +2,7 @@
 
 import { printable } from "../common/printable.ts";
 import { mostSeriousFirst } from "../common/seriousness.ts";
-import type { Outage, Period, Summary } from "../core/summary-type.ts";
+import type { Period, Summary } from "../core/summary-type.ts";
 import { clipped } from "./columns.ts";
 import { onOneLine } from "./failures.ts";
 import { counted, duration, firstNames, trim } from "./format.ts";
@@ -51,28 +51,8 @@ export function endpointText(name: string, { targets = [] }: Summary): string {
   return briefName(onOneLine(targets.length > 1 ? name : name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")));
 }
 
-/** Returns the timeline. A summary before 0.10 has none, and tells only of its outages and its lost agents. */
-export function periodsOf({ timeline, outages = [], unreported = [], agents }: Summary): readonly Period[] {
-  if (timeline !== undefined) return timeline;
-  const silent = outages.map(({ endpoints, ...rest }: Outage): Period => ({
-    kind: "no_answer",
-    side: "target",
-    outage: true,
-    ...rest,
-    ...(endpoints && { names: endpoints }),
-  }));
-  const lost = [...Map.groupBy(unreported, ({ afterSeconds }) => Math.round(afterSeconds))].map(
-    ([atSeconds, all]): Period => ({
-      kind: "agent_lost",
-      side: "generator",
-      atSeconds,
-      seconds: Math.max(...all.map(({ maxSeconds }) => maxSeconds)),
-      names: all.map(({ agent }) => agent),
-      count: all.length,
-      share: all.length / Math.max(all.length, agents.planned),
-    }),
-  );
-  return [...silent, ...lost].sort((a, b) => a.atSeconds - b.atSeconds);
+export function periodsOf({ timeline = [] }: Summary): readonly Period[] {
+  return timeline;
 }
 
 /** Returns the most serious period that is going on now. A run that has ended has none. */

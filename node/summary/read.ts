@@ -1,9 +1,10 @@
-// Reads and validates a summary that was written as JSON.
+// Reads and validates a summary that any release has written as JSON.
 
 import * as v from "valibot";
 import { LoadswarmError } from "../common/errors.ts";
-import { SUMMARY } from "../common/summary-schema.ts";
-import type { Baseline, Summary } from "../core/summary-type.ts";
+import { STORED_SUMMARY } from "../common/summary-schema.ts";
+import type { Baseline, StoredSummary, Summary } from "../core/summary-type.ts";
+import { upgraded } from "./upgrade.ts";
 
 /** Stands in for a comparison that cannot be read, so that its run can still be read, but does not pass unnoticed. */
 export const DAMAGED_BASELINE: Baseline = {
@@ -29,9 +30,9 @@ export function readSummary(text: string, file: string): Summary {
 
 /** Validates a summary that has already been parsed from JSON. @throws LoadswarmError SUMMARY_INVALID */
 export function checkedSummary(value: unknown, file: string): Summary {
-  const read = v.safeParse(SUMMARY, value, { abortEarly: true });
+  const read = v.safeParse(STORED_SUMMARY, value, { abortEarly: true });
   // The input is returned instead of valibot's output, which drops any key named `constructor`.
-  if (read.success) return value as Summary;
+  if (read.success) return upgraded(value as StoredSummary);
   const [issue] = read.issues;
   const field = issue.path?.[0]?.key;
   if (field === "baseline") return checkedSummary({ ...(value as Summary), baseline: DAMAGED_BASELINE }, file);

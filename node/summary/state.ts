@@ -7,9 +7,19 @@ export function isFailing({ ok, level }: ThresholdResult): boolean {
   return !ok && level !== "warn";
 }
 
-/** Returns true if a threshold passes only because it had nothing to judge. It changes no exit code, and has not held. */
-export function lacksData({ ok, value, noData }: ThresholdResult): boolean {
-  return ok && (value === null || noData === true);
+/** Returns true if a threshold passes only because it had nothing to judge. A count has the value 0 then, and has held. */
+export function lacksData({ ok, value }: ThresholdResult): boolean {
+  return ok && value === null;
+}
+
+/** Returns the thresholds that the test has set itself. */
+export function ownThresholds({ thresholds }: Pick<Summary, "thresholds">): ThresholdResult[] {
+  return thresholds.filter((one) => !one.default);
+}
+
+/** Returns what a report adds to a threshold's expression. */
+export function kindText(result: ThresholdResult): string {
+  return result.default ? " (default)" : result.level === "warn" ? " (warn)" : "";
 }
 
 export function hasHeld(result: ThresholdResult): boolean {

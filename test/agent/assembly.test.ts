@@ -151,8 +151,8 @@ it("the history has the last word on an ended run, and the first verdict stays",
   let reply = gathered("running");
   const { agent } = await setUp(t, () => reply);
   await agent.results.plan("r");
-  const stored = fullSummary({ run: "r", outcome: { exitCode: 111 } });
-  t.mock.method(History.prototype, "settle", async () => stored);
+  const stored = fullSummary({ run: "r", outcome: { exitCode: 111, headline: "", findings: [], byCommand: true } });
+  t.mock.method(History.prototype, "settle", async () => ({ summary: stored, judgement: { outcome: stored.outcome } }));
   t.mock.method(History.prototype, "readOf", async () => ({ summary: stored }));
   t.mock.method(History.prototype, "read", async () => ({
     summary: fullSummary({ run: "r" }),

@@ -62,7 +62,7 @@ const LAYERS: Record<string, string[]> = {
     "args output source/allowed-targets.ts",
     ".",
   ],
-  "node/summary": ["rendering", "comparing", "judging", "."],
+  "node/summary": ["rendering", "comparing", "read.ts", "upgrade.ts", "judging", "."],
   "node/client": ["kubernetes", "."],
   "node/loader": [
     "upload",

@@ -1,22 +1,25 @@
-// Generates the list of the verdict's rules from their table.
+// Generates the lists of the verdict's rules from their tables.
 
-import { RULES } from "../../node/summary/judging/rules.ts";
+import { DENIALS } from "../../node/summary/judging/denials.ts";
+import { HARMLESS } from "../../node/summary/judging/harmless.ts";
 import { code, table } from "./markdown.ts";
 import { fillSections } from "./pages.ts";
 
-export const FILE = "docs/results.md";
+export const FILE = "docs/results/rules.md";
 
 export function render(): string {
-  const { decides, untested, ...others } = Object.groupBy(RULES, ({ weight }) => weight);
-  const rows = [...decides, ...untested].map(({ exitCode = 0, when }) => [String(exitCode), when]);
-  const warnings = Object.values(others)
-    .flat()
-    .filter(({ warning }) => warning);
   return fillSections(FILE, {
-    rules: table(["Code", "Rule"], rows),
+    rules: table(
+      ["Code", "Claim", "Rule"],
+      DENIALS.map(({ exitCode, strict, claim, when }) => [
+        `${exitCode}${strict ? " (strict)" : ""}`,
+        code(claim),
+        when,
+      ]),
+    ),
     warnings: table(
-      ["Warning", "Meaning"],
-      warnings.map(({ topic, when }) => [code(topic), when]),
+      ["Finding", "Meaning", "Why it decides nothing"],
+      HARMLESS.map(({ topic, when, harmless }) => [code(topic), when, harmless]),
     ),
   });
 }

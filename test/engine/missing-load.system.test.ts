@@ -5,7 +5,7 @@ import { suite, test } from "node:test";
 import { summarise } from "../../node/core/aggregation/summary.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Plan } from "../../node/plan/types.ts";
-import { exitCode } from "../../node/summary/judging/findings.ts";
+import { exitCode } from "../../node/summary/judging/judge.ts";
 import { member, membersOf, runOf } from "../core/support.ts";
 import { until } from "../support/until.ts";
 import { assignmentOf, planOf, rate, scenario, startEngine, startTarget, step, swarmNow } from "./support.ts";

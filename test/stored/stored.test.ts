@@ -74,15 +74,16 @@ for (const release of RELEASES)
         const { outcome: _outcome, ...figures } = stored;
         assert.partialDeepStrictEqual(written, figures);
         assert.equal(written.outcome?.exitCode ?? exitCode, exitCode);
-        // Releases before 0.8 passed a run in which every request failed.
-        const word = name === "all-failed" ? "INCOMPLETE" : (verdict?.split(":")[0] ?? WORD_OF_CODE[exitCode]);
+        // The first releases stored no outcome, and a run in which every request failed has not tested its target.
+        const word = verdict?.split(":")[0] ?? (name === "all-failed" ? "INCOMPLETE" : WORD_OF_CODE[exitCode]);
+        if (stored.outcome !== undefined) assert.partialDeepStrictEqual(written.outcome, stored.outcome);
         for (const flags of [[], ["--summary-mode", "full"], ["--html", "-"], ["--markdown", "-"]]) {
           const report = await output("report", file, ...flags);
           assert.equal(/\b(PASSED|FAILED|INCOMPLETE)\b/.exec(report)?.[1], word, report);
           if (flags[0] !== "--html") assert.doesNotMatch(report, /NaN|undefined|damaged/);
         }
         const junit = await output("report", file, "--junit", "-");
-        assert.equal(/<(failure|error)\b/.test(junit), exitCode !== 0, junit);
+        assert.equal(/<(failure|error)\b/.test(junit), word !== "PASSED", junit);
         assert.match(await output("report", file, "--csv", "-"), new RegExp(`,${stored.requests.total},`));
         assert.doesNotMatch(await output("compare", at("summaries/passed.json"), file), /NaN|undefined/);
       });

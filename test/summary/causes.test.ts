@@ -4,8 +4,10 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { histogramOf } from "../../node/core/aggregation/histograms.ts";
 import { bucketOf } from "../../node/metrics/sketch.ts";
+import { withOutcome } from "../../node/summary/judging/judge.ts";
 import { inflatedTimings } from "../../node/summary/judging/own-delay.ts";
-import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
+import { verdictOf } from "../../node/summary/judging/verdict.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { fullSummary } from "./summaries.ts";
 
 const period = (kind, missedIterations, more = {}) => ({
@@ -52,10 +54,9 @@ it("load that no period accounts for is unexplained", () => {
 
 it("the likely cause of unexplained load is an agent that was left out, if there is one", () => {
   const reasonOf = (more) => verdictOf(missing(500, [], more)).reasons.join();
-  assert.match(reasonOf({}), /may run an older release/);
+  assert.doesNotMatch(reasonOf({}), /left out/);
   const reason = reasonOf({ unready: [{ agent: "b", reason: "no files" }] });
   assert.match(reason, /may have been left out only after the start/);
-  assert.doesNotMatch(reason, /older release/);
 });
 
 it("names --late-limit only if most of the missing load was late", () => {
@@ -68,7 +69,8 @@ it("names --late-limit only if most of the missing load was late", () => {
 it("a summary of 0.9 keeps its outcome and its cause of missing load", () => {
   const outcome = { result: "incomplete", exitCode: 111, reasons: ["100 were lost, because the agents had no quorum"] };
   const unreported = [{ agent: "b", afterSeconds: 7, maxSeconds: 3 }];
-  const { word, headline, reasons } = verdictOf(missing(100, undefined, { outcome, unreported }));
+  const read = upgraded(missing(100, undefined, { outcome, unreported }));
+  const { word, headline, reasons } = verdictOf(read);
   assert.deepEqual([word, reasons], ["INCOMPLETE", outcome.reasons]);
   assert.equal(headline, "10.00% of the load was not sent; agent b was lost at 7s");
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { PROCESS_CRASH } from "../../node/metrics/series/series.ts";
-import { exitCode } from "../../node/summary/judging/findings.ts";
+import { exitCode } from "../../node/summary/judging/judge.ts";
 import { whyRateNotMet } from "../../node/summary/judging/missing-load.ts";
 import { asPartial } from "../../node/summary/state.ts";
 import { fullSummary } from "./summaries.ts";
@@ -18,6 +18,7 @@ const dropped = (reasons: Record<string, number>): Summary["iterations"] => ({
   lost: 0,
 });
 const GOOD: Partial<Summary> = { thresholds: [], iterations: dropped({ late: 0 }), generator: { verdict: "ok" } };
+const COMPARED = { runs: ["earlier"], worse: [], notes: [] };
 const REFUSALS = [{ agent: "agent-2", target: "http://shop.test" }];
 const failing = (kind: string, count: number, bytesSent: number): Partial<Summary> => ({
   errors: [{ kind, count }],
@@ -45,8 +46,8 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["no_connection drops also count against the generator", { iterations: dropped({ late: 5, no_connection: 6 }) }, 111],
   ["an unknown drop reason counts against the generator", { iterations: dropped({ new_reason: 11 }) }, 111],
   ["free VUs on other agents are the generator's fault", { iterations: dropped({ vus_elsewhere: 11 }) }, 111],
-  ["max_duration drops do not count against the generator", { iterations: dropped({ max_duration: 500 }) }, 0],
-  ["max_vus drops do not count against the generator", { iterations: dropped({ max_vus: 500 }) }, 0],
+  ["maxDuration dropped half of the load", { iterations: dropped({ max_duration: 500 }) }, 111],
+  ["maxVUs dropped half of the load", { iterations: dropped({ max_vus: 500 }) }, 111],
   [
     "a manually stopped run dropped its remaining iterations",
     { state: "stopped", iterations: dropped({ stopped: 500 }) },
@@ -118,7 +119,7 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ],
   ["every request was blocked before it was sent", failing("blocked", 1000, 0), 111],
   ["every request was sent, and its redirect was blocked", failing("blocked", 1000, 50_000), 0],
-  ["the target refused every connection, which no threshold forbids", failing("refused", 1000, 0), 0],
+  ["the target refused every connection, and no threshold had data", failing("refused", 1000, 0), 111],
   [
     "every request was blocked or lacked a blocked one's capture",
     { ...failing("blocked", 1000, 0), errors: ["blocked", "capture"].map((kind) => ({ kind, count: 500 })) },
@@ -159,9 +160,9 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["the teardown failed", { teardown: { outcome: "failed" } }, 107],
   ["the teardown aborted the test", { teardown: { outcome: "aborted" } }, 108],
   ["the script marked the run as failed without a message", { markedFailed: { reason: "" } }, 110],
-  ["the run was worse than its baseline", { baseline: { result: "failed", worse: [] } }, 99],
-  ["the run could not be compared with its baseline", { baseline: { result: "incomplete", notes: [] } }, 111],
-  ["a passed comparison excuses no loss", { baseline: { result: "passed" }, ...vusLost(20) }, 111],
+  ["the run was worse than its baseline", { baseline: { ...COMPARED, result: "failed" } }, 99],
+  ["the run could not be compared with its baseline", { baseline: { ...COMPARED, result: "incomplete" } }, 111],
+  ["a passed comparison excuses no loss", { baseline: { ...COMPARED, result: "passed" }, ...vusLost(20) }, 111],
   ["a threshold that only warns hides no loss", { thresholds: [{ ...BROKEN[0], level: "warn" }], ...vusLost(20) }, 111],
 ];
 

@@ -10,6 +10,7 @@ import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";
 import { tilesOf } from "../../node/summary/rendering/tiles.ts";
 import { timelineOf } from "../../node/summary/rendering/timeline.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { HOSTILE } from "../support/controls.ts";
 import { fullSummary } from "./summaries.ts";
 
@@ -29,6 +30,7 @@ const TIMELINE = [
   { kind: "no_quorum", side: "generator", atSeconds: 60, seconds: 3, total: true },
   { kind: "vu_limit", side: "test", atSeconds: 90, seconds: 2, missedIterations: 9 },
 ];
+const ON_FAILURES = { metric: "http_req_failed", expression: "rate==0", ok: false, value: 0.1 };
 const troubled = (change = {}) => fullSummary({ timeline: TIMELINE, outages: [OUTAGE], ...change });
 const reportsOf = (summary) => [summaryText(summary).replace(/\s+/g, " "), markdown(summary), summaryPage(summary)];
 
@@ -43,19 +45,22 @@ test("every report lists the periods in their order, each with its side", () => 
 });
 
 test("a summary without a timeline shows its outages", () => {
-  for (const report of reportsOf(fullSummary({ outages: [OUTAGE] }))) assert.match(report, /What happened[^]*35s/);
+  for (const report of reportsOf(upgraded(fullSummary({ outages: [OUTAGE] }))))
+    assert.match(report, /What happened[^]*35s/);
 });
 
 test("the terminal lists the most serious of many periods", () => {
   const timeline = Array.from({ length: 50 }, (_, i) => ({ ...TIMELINE[3], atSeconds: 100 * i, seconds: 1 + i }));
   const text = summaryText(fullSummary({ timeline })).split("What happened")[1].split("\n\n")[0];
   assert.equal(text.match(/^ {4}test /gm).length, 10);
-  assert.match(text, /for 48s[^]*from 1h21m40s[^]*40 lesser periods/);
+  assert.match(text, /for 48s[^]*starting at 1h21m40s[^]*40 lesser periods/);
 });
 
 test("the names in a period stay text", () => {
   const names = [HOSTILE, "<img src=x>|`@all"];
-  const [text, md, page] = reportsOf(troubled({ timeline: [{ ...TIMELINE[0], names, detail: "<b>\x1b[31m" }] }));
+  const [text, md, page] = reportsOf(
+    troubled({ thresholds: [ON_FAILURES], timeline: [{ ...TIMELINE[0], names, detail: "<b>\x1b[31m" }] }),
+  );
   for (const report of [text, md, page]) assert.doesNotMatch(report, /\x1b|\x07|\u202e/);
   assert.doesNotMatch(page, /<img|<b>/);
   assert.match(md, /^## .* ``threshold .* the target failed .*<img src=x>\|`@all.*``$/m);

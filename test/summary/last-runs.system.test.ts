@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judgeByLast } from "../../node/summary/comparing/last-runs.ts";
-import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../node/summary/judging/judge.ts";
+import { verdictOf } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { runMaker } from "./noisy-runs.ts";
 

@@ -6,6 +6,7 @@ import type { SeriesPoint, Summary } from "../../node/core/summary-type.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { tilesOf } from "../../node/summary/rendering/tiles.ts";
 import { timelineOf } from "../../node/summary/rendering/timeline.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { fullSummary } from "./summaries.ts";
 import { summaryWithZones } from "./zone-summaries.ts";
 
@@ -37,7 +38,7 @@ const point = (change: Partial<SeriesPoint>): SeriesPoint => ({
 });
 
 const OUTCOMES: readonly (readonly [string, Partial<Summary>])[] = [
-  ["passed", { verdict: "pass", thresholds: [] }],
+  ["passed", { verdict: "pass", thresholds: fullSummary().thresholds.slice(0, 1) }],
   ["finished", { verdict: "none", thresholds: [] }],
   ["failed", {}],
   [
@@ -153,8 +154,14 @@ test("below one request a second, the rates are steady and the agents stay", () 
     const n = Number(t % 4 === 0);
     return { t, target: n, started: n, requests: n, failed: 0, p50: n, p95: n, p99: n, agents: n };
   });
-  const summary = fullSummary({ series, durationSeconds: 40, requests: { total: 10 }, iterations: { scheduled: 10 } });
-  const lines = timelineOf(summary).flatMap((chart) => chart.lines);
+  const summary = fullSummary({
+    series,
+    durationSeconds: 40,
+    state: "running",
+    requests: { total: 10 },
+    iterations: { scheduled: 10 },
+  });
+  const lines = timelineOf({ ...upgraded(summary), state: "finished" }).flatMap((chart) => chart.lines);
   const valuesOf = (name) => [...new Set(lines.find((line) => line.name === name).values)];
   assert.deepEqual(["requests", "planned", "agents"].map(valuesOf), [[0.25], [0.25], [1]]);
 });
@@ -175,11 +182,11 @@ test("the charts shade a warm-up in a colour that no line has, and the key figur
 });
 
 test("every chart has a legend for its bands and marks, and a lost agent is marked where the rate begins to fall", () => {
-  const changes = { 3: { generator: "strained" }, 7: { lost: 1 }, 8: { joined: 1 }, 9: { joined: 2 } };
+  const changes = { 7: { lost: 1 }, 8: { joined: 1 }, 9: { joined: 2 } };
   const summary = fullSummary({
     durationSeconds: 10,
     series: Array.from({ length: 10 }, (_, t) => point({ t, started: t < 5 ? 3 : 2, ...changes[t] })),
-    unreported: [{ agent: "a", afterSeconds: 5.1, maxSeconds: 2.2 }],
+    timeline: [{ kind: "agent_lost", side: "generator", atSeconds: 5, seconds: 2.2, names: ["a"] }],
     warmUp: { seconds: 2, requests: 0, failed: 0, iterations: 0 },
   });
   const { atS, lines, marks } = timelineOf(summary).find(({ title }) => title.startsWith("Iterations"));
@@ -191,7 +198,6 @@ test("every chart has a legend for its bands and marks, and a lost agent is mark
       "generator: agent lost from 0:05",
       "1 agent joined at 0:08, 2 agents joined at 0:09",
       "the warm-up, which the results leave out",
-      "the load generator was close to its limit",
     ]);
 });
 

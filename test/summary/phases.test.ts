@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { exitCode } from "../../node/summary/judging/findings.ts";
+import { exitCode } from "../../node/summary/judging/judge.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withOutcome } from "../../node/summary/judging/judge.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { fullSummary } from "./summaries.ts";
 
@@ -11,7 +12,8 @@ test("a summary written as JSON is read back unchanged", () => {
   summary.series[0]!.generator = "strained";
   summary.generator.unmet = 1;
   const odd = fullSummary({ checks: { constructor: { passes: 1, fails: 0 } } });
-  for (const one of [fullSummary(), summary, odd]) assert.deepEqual(readSummary(JSON.stringify(one), "a.json"), one);
+  for (const one of [fullSummary(), summary, odd].map((each) => withOutcome(each)))
+    assert.deepEqual(readSummary(JSON.stringify(one), "a.json"), one);
 });
 
 const { steps, ...without } = fullSummary();

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { wantsColour } from "../../node/common/io.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
-import { exitCode } from "../../node/summary/judging/findings.ts";
+import { exitCode } from "../../node/summary/judging/judge.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";
 import { runMaker } from "./noisy-runs.ts";
@@ -170,7 +170,7 @@ test("a cause that several steps share is printed once, without what follows fro
   });
   const text = summaryText(summary);
   assert.match(text, /a, b, c and 2 more\n +✗ status 401 Unauthorized, 15 times/);
-  assert.match(text, /most often with status 401[^]*✗ other: has a cart[^]*check failed: other: has a cart/);
+  assert.match(text, /✗ other: has a cart[^]*check failed: other: has a cart/);
   assert.doesNotMatch(text, /capture|status is 200/);
   assert.equal(summaryText(summary, { listsAll: true }).match(/✗ status 401/g).length, 5);
 });

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText } from "../../node/summary/rendering/text.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { unwrapped } from "../support/unwrapped.ts";
 import { fullSummary } from "./summaries.ts";
 
@@ -31,5 +32,5 @@ test("missing usage, old agents, a threshold without any token and error events 
     [{ thresholds: [threshold] }, /not measured: llm_time_to_first_token/],
     [{ failures: [{ name: "a", status: 0, kind: "error_event", reason: "x", count: 2 }] }, /streams sent 2 events/],
   ])
-    assert.match(unwrapped(summaryText(fullSummary(change))), expected);
+    assert.match(unwrapped(summaryText(upgraded(fullSummary(change)))), expected);
 });

@@ -4,14 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { printable } from "../../node/common/printable.ts";
 import { widthOf } from "../../node/summary/columns.ts";
-import { exitCode } from "../../node/summary/judging/findings.ts";
-import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
+import { exitCode, withOutcome } from "../../node/summary/judging/judge.ts";
+import { verdictOf } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText } from "../../node/summary/rendering/text.ts";
 import { asPartial } from "../../node/summary/state.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { fullSummary } from "./summaries.ts";
 
 const HELD = { metric: "http_req_failed", expression: "rate<0.01", ok: true, value: 0 };
@@ -54,9 +55,19 @@ function saturatedFor(seconds) {
 const CASES = [
   [healthy(), 0, "PASSED: 2 thresholds held; 500 requests, none failed"],
   [
-    healthy({ thresholds: [], requests: requests(499) }),
+    healthy({ thresholds: [{ ...HELD, default: true }], requests: requests(4) }),
     0,
-    "PASSED: no thresholds were set; 499 of 500 requests failed",
+    "PASSED: the default thresholds held; 4 of 500 requests failed",
+  ],
+  [
+    healthy({ thresholds: [{ ...FAILING, default: true }], requests: requests(400) }),
+    99,
+    "FAILED: default threshold http_req_failed rate<0.01 crossed (80.00%), mostly by search; 400 of 500 requests failed",
+  ],
+  [
+    healthy({ thresholds: [HELD, SLOW], requests: requests(4) }),
+    99,
+    "FAILED: threshold http_req_duration p(95)<200 crossed (9.9s)",
   ],
   [healthy({ thresholds: [WARNS, HELD, SLOW] }), 99, "FAILED: threshold http_req_duration p(95)<200 crossed (9.9s)"],
   [
@@ -85,10 +96,10 @@ const CASES = [
     111,
     "INCOMPLETE: 3.80% of the load was not sent; agent b was lost at 8s",
   ],
-  [healthy({ requests: NO_REQUESTS }), 0, "INCOMPLETE: no request was sent"],
+  [healthy({ requests: NO_REQUESTS }), 111, "INCOMPLETE: no request was sent"],
   [
     healthy({ requests: { ...NO_REQUESTS, total: 500, failed: 500 }, errors: [{ kind: "other", count: 500 }] }),
-    0,
+    111,
     "INCOMPLETE: 500 of 500 requests failed",
   ],
   [
@@ -103,7 +114,7 @@ const CASES = [
     "INCOMPLETE: 3 agents refused the target http://web.monitoring.svc.cluster.local:8080",
   ],
   [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
-  [saturatedFor(6), 0, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
+  [saturatedFor(6), 111, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
   [
     healthy({ rateCeiling: { limit: 0.01, agent: "a" } }),
     0,
@@ -160,20 +171,30 @@ test("a run of messages speaks of messages", () => {
   assert.doesNotMatch(text, /request/);
 });
 
-test("the verdict follows the exit code of another tool, also when the summary is shown again", () => {
-  const again = (summary) => summaryText(readSummary(JSON.stringify(summary), "a.json")).split("\n")[0];
-  assert.equal(again(withOutcome(healthy({ requests: requests(3) }), 1)), "FAILED: 3 of 500 requests failed");
-  assert.equal(again(withOutcome(healthy(), 3)), "FAILED: the test set the exit code 3");
-  assert.equal(again(withOutcome(healthy(), 21, ["an expectation failed"])), "FAILED: an expectation failed");
-  assert.match(again(withOutcome(healthy({ thresholds: [SLOW] }), 0)), /^PASSED/);
+test("a condition that a command has judged stays in the verdict when the summary is shown again", () => {
+  const judged = withOutcome(healthy(), { unmet: [{ text: "ensure failed", exitCode: 21 }] });
+  const again = readSummary(JSON.stringify(judged), "a.json");
+  assert.deepEqual([summaryText(again).split("\n")[0], exitCode(again)], ["FAILED: ensure failed", 21]);
 });
 
-test("a run without a request has not passed, whatever its state, its exit code or an earlier release says", () => {
+test("an outcome that has only sentences keeps its result, its code and its reasons", () => {
+  for (const [change, outcome, line] of [
+    [{ requests: requests(3) }, { result: "failed", exitCode: 1, reasons: ["a", "b"] }, /^FAILED: a; b\n/],
+    [{}, { result: "failed", exitCode: 3, reasons: [] }, /^FAILED: the test set the exit code 3\n/],
+    [{ requests: NO_REQUESTS }, { result: "passed", exitCode: 0, reasons: [] }, /^PASSED: 2 thresholds held\n/],
+    [{ thresholds: [SLOW] }, { result: "passed", exitCode: 0, reasons: [] }, /^PASSED/],
+    [{ requests: NO_REQUESTS }, { result: "incomplete", exitCode: 0, reasons: ["x"] }, /^INCOMPLETE: no request was/],
+  ]) {
+    const read = upgraded(healthy({ ...change, outcome }));
+    assert.match(summaryText(read), line);
+    assert.partialDeepStrictEqual(read.outcome, outcome);
+  }
+});
+
+test("a run without a request has not passed, also if its stop was planned", () => {
   const idle = healthy({ requests: NO_REQUESTS });
-  const stored = { ...idle, outcome: { result: "passed", exitCode: 0, reasons: [] } };
-  for (const summary of [stored, withOutcome({ ...idle, state: "stopped" }, 0)])
-    assert.match(summaryText(summary), /^INCOMPLETE: .*no request was sent\n/);
-  assert.match(summaryText(withOutcome(idle, 3)), /^FAILED: the test set the exit code 3; no request was sent\n/);
+  const stopped = withOutcome({ ...idle, state: "stopped" }, { isStopPlanned: true });
+  assert.match(summaryText(stopped), /^INCOMPLETE: no request was sent\n/);
   assert.equal(verdictOf({ ...idle, requests: { ...NO_REQUESTS, bytesReceived: 9 } }).word, "PASSED");
 });
 
@@ -243,7 +264,7 @@ test("a share of failures is the same figure in every place of every report", ()
   }
 });
 
-test("a run that has not tested its target is incomplete, even with the exit code 0", () => {
+test("a run that has not tested its target has not passed", () => {
   const strained = saturatedFor(1);
   for (const point of strained.series.slice(1, 6)) point.generator = "strained";
   const unreached = ["timeout", "refused", "reset", "dns", "tls"].map((kind) => ({ kind, count: 100 }));
@@ -251,19 +272,19 @@ test("a run that has not tested its target is incomplete, even with the exit cod
     ["no request got a response", { requests: requests(500), errors: unreached }, "incomplete"],
     ["every request was interrupted", { requests: { ...NO_REQUESTS, unanswered: 5, bytesSent: 1 } }, "incomplete"],
     ["a stream stayed open", { requests: { ...NO_REQUESTS, unanswered: 5, bytesReceived: 1 } }, "passed"],
-    ["every iteration threw", { failedIterations: { exception: 500 } }, "incomplete"],
-    ["one iteration did not throw", { failedIterations: { exception: 499 } }, "passed"],
+    ["every iteration threw", { failedIterations: { exception: 500, failed: 0 } }, "failed"],
+    ["one iteration in a hundred threw", { failedIterations: { exception: 5, failed: 0 } }, "passed"],
     ["overloaded VUs were mostly strained", strained, "incomplete"],
     ["an overloaded generator met its arrival rate", { ...saturatedFor(10), vuTime: undefined }, "passed"],
     ["the end is unknown", { state: "running", partial: true }, "incomplete"],
   ])
-    assert.equal(withOutcome(healthy(change), 0).outcome.result, result, name);
+    assert.equal(withOutcome(healthy(change)).outcome.result, result, name);
 });
 
 test("a crossed threshold hides neither missing load nor the generator's own delay", () => {
   const generator = { verdict: "strained", readDelay: { requests: 50, med: 9, max: 20 } };
   const { reasons } = verdictOf(healthy({ thresholds: [{ ...SLOW, value: 210 }], iterations: counts(50), generator }));
-  assert.match(reasons.join("\n"), /crossed.*inflated the timings.*50 of 500 iterations/s);
+  assert.match(reasons.join("\n"), /crossed.*50 of 500 iterations.*inflated the timings/s);
 });
 
 test("load that full agents dropped while the target hung is put down to the target, and no more agents are advised", () => {
@@ -296,37 +317,38 @@ test("the first line has what decided the run and then its most serious periods,
     verdictOf(failing).headline,
     `threshold m{name:${"/long".repeat(12)}} p(95)<200 crossed (9900); ${periods}`,
   );
-  const ofTool = withOutcome(healthy({ timeline: [SILENT] }), 1, ["Locust's reason"]);
+  const ofTool = withOutcome(healthy({ timeline: [SILENT] }), { unmet: [{ text: "Locust's reason", exitCode: 1 }] });
   assert.deepEqual(ofTool.outcome.reasons, ["Locust's reason", "the target did not answer for 15s, starting at 4s"]);
   assert.equal(verdictOf(ofTool).headline, ofTool.outcome.reasons.join("; "));
 });
 
 test("the charts shade an outage as the target's, and its endpoint stays text", () => {
   const outages = [{ atSeconds: 0, seconds: 10, endpoints: ["<b>\x1b[2J"] }];
-  const summary = healthy({ ...saturatedFor(8), outages });
+  const summary = upgraded(healthy({ ...saturatedFor(8), outages }));
   const page = summaryPage(summary);
   assert.match(page, /<rect class="band purple"/);
-  assert.doesNotMatch(page, /class="band red"|<b>/);
-  assert.match(summaryPage(healthy(saturatedFor(8))), /class="band red"/);
+  assert.doesNotMatch(page, /class="band amber"|<b>/);
+  assert.match(summaryPage(upgraded(healthy(saturatedFor(8)))), /class="band amber"/);
   assert.ok(!summaryText(summary).includes("\x1b[2J"));
 });
 
-test("a threshold without data has not held in any report, and changes no exit code", () => {
+test("a threshold without data has not held in any report, and the run is incomplete", () => {
   const summary = healthy({ thresholds: [{ ...SLOW, ok: true, value: null, noData: true }] });
-  assert.equal(exitCode(summary), 0);
-  assert.match(verdictOf(summary).headline, /^0 of 1 threshold held, 1 had no data/);
+  assert.equal(exitCode(summary), 111);
+  assert.equal(verdictOf(summary).headline, "the threshold on http_req_duration had no data");
   assert.equal(verdictOf(summary).tone, "warn");
   assert.match(summaryText(summary), /\? .*'p\(95\)<200'/);
   assert.match(markdown(summary), /❔.*http_req_duration/);
   assert.match(junit(summary), /<skipped message="the threshold had no data"/);
+  assert.match(junit(summary), /name="the thresholds saw the run"><failure/);
   assert.doesNotMatch(summaryPage(summary), /badge good">passed/);
   assert.match(summaryPage(summary), /0 of 1/);
 });
 
-test("a threshold on failures excuses only the requests that it judges", () => {
+test("in a stored summary without an outcome, a threshold on failures excuses only the requests that it judges", () => {
   const result = (failed, unjudged) => {
     const change = { requests: requests(failed), errors: [{ kind: "refused", count: 450 }], checks: {} };
-    return withOutcome(healthy({ ...change, ...(unjudged && { unjudged }) })).outcome.result;
+    return upgraded(healthy({ ...change, ...(unjudged && { unjudged }) })).outcome.result;
   };
   assert.equal(result(450, { failed: 450, withoutResponse: 450 }), "incomplete");
   assert.equal(result(450, { failed: 50, withoutResponse: 50 }), "passed");
@@ -344,7 +366,7 @@ test("the share of a script's failed handshakes is a number, although they are n
   }
 });
 
-test("PASSED is not said of a test that did not happen, which keeps the exit code 0", () => {
+test("a stored summary without an outcome gets the one that 0.10 gave it, with the exit code 0", () => {
   const refused = (count) => ({ requests: requests(count), errors: [{ kind: "refused", count }] });
   const waiting = { requests: { ...requests(0), total: 1, unanswered: 18_999 } };
   const [scenario] = Object.values(healthy().scenarios);
@@ -365,7 +387,7 @@ test("PASSED is not said of a test that did not happen, which keeps the exit cod
     [throwing(19), "PASSED"],
     [{ throwingFlows: ["Buyer"] }, "INCOMPLETE: every iteration of Buyer ended with an exception"],
   ]) {
-    const summary = withOutcome(healthy({ thresholds: [], ...change }));
+    const summary = upgraded(healthy({ thresholds: [], ...change }));
     const { word, headline } = verdictOf(summary);
     assert.deepEqual([`${word}: ${headline}`.slice(0, start.length), summary.outcome.exitCode], [start, 0]);
   }

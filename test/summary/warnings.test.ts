@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptySummary } from "../../node/cli/follow/last-known.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { exitCode, warningsOf } from "../../node/summary/judging/findings.ts";
+import { warningsOf } from "../../node/summary/judging/findings.ts";
+import { exitCode } from "../../node/summary/judging/judge.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
@@ -16,7 +17,11 @@ import { fullSummary } from "./summaries.ts";
 
 const FULL = fullSummary();
 const passing = (change: Partial<Summary>) =>
-  fullSummary({ verdict: "pass", thresholds: FULL.thresholds.filter(({ ok }) => ok), ...change });
+  fullSummary({
+    verdict: "pass",
+    thresholds: FULL.thresholds.filter(({ ok, value }) => ok && value !== null),
+    ...change,
+  });
 const outputsOf = (summary: Summary) => [
   unwrapped(summaryText(summary, { mode: "full" })),
   summaryPage(summary),
@@ -164,7 +169,10 @@ test("every output shows repeated requests, and a script's failures outside http
   const withFailure = (kind) => ({ failures: [{ name: "a", status: 0, kind, reason: "", count: 3 }] });
   for (const [summary, shown] of [
     [passing(withFailure("repeated")), /3 requests had to be sent again/],
-    [{ ...passing(withFailure("status")), script: true, requests: { ...FULL.requests, failed: 0 } }, /failed 3 times/],
+    [
+      { ...passing(withFailure("status")), script: true, requests: { ...FULL.requests, failed: 0 }, metrics: {} },
+      /failed 3 times/,
+    ],
   ]) {
     for (const output of outputsOf(summary)) assert.match(output, shown);
     assert.deepEqual([exitCode(summary), isGreen(summary)], [0, false]);

@@ -8,7 +8,7 @@ import { reservedTags } from "../../node/engine/session/keys.ts";
 import { Operation } from "../../node/engine/session/operation.ts";
 import { Session } from "../../node/engine/session/session.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { withOutcome } from "../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../node/summary/judging/judge.ts";
 import { monotonicMs } from "../../node/timing/clock.ts";
 import { Read } from "../../node/timing/receive-times.ts";
 import { Random } from "../../sim/base/random.ts";

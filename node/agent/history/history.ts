@@ -1,11 +1,13 @@
 // Decides when an agent stores an ended run and copies it to other agents, and lists stored runs with those in memory.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { within } from "../../common/within.ts";
 import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
+import { withOutcome } from "../../summary/judging/judge.ts";
 import { hasEnded } from "../../summary/state.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
@@ -51,6 +53,12 @@ export interface HistoryOptions {
   record(run: string): RunRecord | undefined;
   /** Gathers the summary of a run from the agents' memory. */
   gather(run: string): Promise<Summary>;
+}
+
+/** The agents' own summary of a run, and what commands have added to it. */
+export interface JudgedSummary {
+  readonly summary: Summary;
+  readonly judgement?: Judgement | undefined;
 }
 
 export class History {
@@ -100,7 +108,7 @@ export class History {
    * Stores a final summary that this agent has gathered, and returns the most complete summary known, with its judgement.
    * An earlier stored summary is more complete if agents that held results have left since.
    */
-  async settle(record: RunRecord, summary: Summary): Promise<Summary> {
+  async settle(record: RunRecord, summary: Summary): Promise<JudgedSummary> {
     const { coverage, reported } = summary.agents;
     const isWhole = coverage === 1 && reported > 0;
     const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
@@ -111,27 +119,16 @@ export class History {
     const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
     // Wait for the write, because a client may shut down every agent as soon as it has the final summary.
     await within(MAX_WAIT_MS, this.#save(record, best));
-    return { ...best, ...this.#keepers.judgements.get(idOf(record))?.judgement };
+    return { summary: best, judgement: this.#keepers.judgements.get(idOf(record))?.judgement };
   }
 
   /**
    * Adds to the judgement of an ended run, and resolves when the keepers have it. `run` is a stored run, or the record
    * and the settled summary of a run in memory.
    */
-  async judge(
-    run: StoredRun | { readonly record: RunRecord; readonly summary: Summary },
-    added: Judgement,
-  ): Promise<void> {
-    const { baseline, outcome, accepted, ...summary } =
-      "record" in run ? run.summary : { ...run.summary, ...run.judgement };
-    const judgement = {
-      ...(baseline && { baseline }),
-      ...(outcome && { outcome }),
-      ...(accepted && { accepted }),
-      ...(summary.observed?.sources && { observed: summary.observed }),
-      ...added,
-    };
-    const stored = "record" in run ? storedRunOf(run.record, summary, judgement) : { ...run, judgement };
+  async judge(run: StoredRun | (JudgedSummary & { readonly record: RunRecord }), added: Judgement): Promise<void> {
+    const judgement = { ...run.judgement, ...added };
+    const stored = "record" in run ? storedRunOf(run.record, run.summary, judgement) : { ...run, judgement };
     const bytes = bytesOf(stored);
     const entry = entryOf(stored, bytes.length);
     const write = async (): Promise<unknown> => {
@@ -308,7 +305,10 @@ export class History {
 function storedRunOf(record: RunRecord, summary: Summary, judgement: Judgement | undefined): StoredRun {
   const { plan, mask } = masked(record);
   const judged = judgement && { judgement: mask(judgement) };
-  return { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan, ...judged };
+  const hidden = mask(summary);
+  // The outcome quotes only the start of a long name, in which a credential would no longer be recognised.
+  const shown = isDeepStrictEqual(hidden, summary) ? hidden : withOutcome(hidden);
+  return { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: shown, plan, ...judged };
 }
 
 function bytesOf(run: StoredRun): Buffer {

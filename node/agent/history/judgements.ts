@@ -5,7 +5,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { checkAcceptable } from "../../summary/comparing/run-figures.ts";
 import { hasEnded } from "../../summary/state.ts";
 import type { Store } from "./store.ts";
-import { type Entry, exactIdOf, isJudged, type Judgement, readStoredRun } from "./stored-run.ts";
+import { type Entry, exactIdOf, isJudged, type Judgement, readStoredRun, withJudgement } from "./stored-run.ts";
 
 /** A swarm remembers far fewer runs than this, and older ones are read from a disk. */
 const MAX_JUDGED_RUNS = 1000;
@@ -16,7 +16,8 @@ export interface JudgedRun {
 }
 
 /** @throws LoadswarmError RUN_FIXED if the run has not ended, or is to be accepted although it cannot be a baseline */
-export function checkJudgement(summary: Summary, added: Judgement): void {
+export function checkJudgement(known: { summary: Summary; judgement?: Judgement | undefined }, added: Judgement): void {
+  const summary = withJudgement(known.summary, known.judgement);
   if (!hasEnded(summary)) throw new LoadswarmError("RUN_FIXED", `run ${summary.run} has not ended`, "wait for its end");
   if (added.accepted) checkAcceptable(summary);
 }

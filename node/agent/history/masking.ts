@@ -2,7 +2,7 @@
 
 import { setupFileOf } from "../../common/setup-file.ts";
 import type { RunRecord } from "../../core/records.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { StoredSummary } from "../../core/summary-type.ts";
 import { credentialsForHistory, FOR_HISTORY } from "../../engine/recording/concealed.ts";
 import { maskOf } from "../../engine/recording/secret-mask.ts";
 import { maskCredentials } from "../../engine/session/masking.ts";
@@ -12,8 +12,9 @@ import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/se
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
 const ALL_SECRET = new Set(["env", "cookies"]);
+const OF_OUTCOME = ["reasons", "headline", "text", "warning"];
 /** Text from a plan, script or target can appear in the values of `FREE_TEXT` fields and the keys of `FREE_KEYS` fields. */
-const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric", "notes", "reasons"]);
+const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric", "notes", ...OF_OUTCOME]);
 const FREE_KEYS = new Set(["steps", "endpoints", "checks", "failedCaptures", "metrics", "groupDurations", "best"]);
 
 /**
@@ -23,7 +24,7 @@ const FREE_KEYS = new Set(["steps", "endpoints", "checks", "failedCaptures", "me
  */
 export function masked({ spec, control }: RunRecord): {
   plan: unknown;
-  mask<T extends Partial<Summary>>(summary: T): T;
+  mask<T extends Partial<StoredSummary>>(summary: T): T;
 } {
   const found = new Set<string>();
   const plan = maskPlan(JSON.parse(spec.document), "", false, found);

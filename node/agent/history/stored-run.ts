@@ -2,13 +2,15 @@
 
 import { createHash } from "node:crypto";
 import * as v from "valibot";
-import { SUMMARY } from "../../common/summary-schema.ts";
+import { STORED_SUMMARY } from "../../common/summary-schema.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { withOutcome } from "../../summary/judging/judge.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { checkedSummary, DAMAGED_BASELINE } from "../../summary/read.ts";
 import { hasEnded } from "../../summary/state.ts";
+import { upgraded } from "../../summary/upgrade.ts";
 import { targetOf } from "../run-view.ts";
 
 export const SCHEMA = "loadswarm.stored-run/1";
@@ -24,8 +26,15 @@ export interface StoredRun {
 }
 
 /** What only a command or a person can say of an ended run. These fields are laid over the agents' own summary. */
-export const JUDGEMENT = v.pick(SUMMARY, ["baseline", "outcome", "accepted", "observed"]);
+export const JUDGEMENT = v.pick(STORED_SUMMARY, ["baseline", "outcome", "accepted", "observed"]);
 export type Judgement = v.InferOutput<typeof JUDGEMENT>;
+
+export function withJudgement(summary: Summary, judgement: Judgement = {}): Summary {
+  const { outcome, ...rest } = judgement;
+  if (outcome !== undefined) return upgraded({ ...summary, ...rest, outcome: { ...outcome, byCommand: true } });
+  // Only a damaged judgement has a comparison without an outcome, and its run must not pass unnoticed.
+  return rest.baseline === undefined ? { ...summary, ...rest } : withOutcome({ ...summary, ...rest });
+}
 
 /** Each addition to a judgement raises the revision by at least this much, which no count of requests reaches. */
 const REVISIONS_PER_RANK = 2 ** 48;
@@ -108,7 +117,7 @@ export function isJudged({ revision }: Copy): boolean {
 
 export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: number): Entry {
   const { publishedAtMs, judgement = {} } = stored;
-  const summary = { ...stored.summary, ...judgement };
+  const summary = withJudgement(stored.summary, judgement);
   const revision = rankOf(judgement) * REVISIONS_PER_RANK + revisionOf(summary);
   const { run, plan, state, startedAt, changes, verdict, durationSeconds, requests } = summary;
   const view = {

@@ -7,9 +7,11 @@ import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf, mainRequestFailure } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
+import { hasThresholdOn } from "../../summary/judging/counts.ts";
 import { isHeldUpByTarget } from "../../summary/judging/happened.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { MIN_EXPLAINED_FRACTION } from "../../summary/judging/own-delay.ts";
+import { endedIterations } from "../../summary/judging/unserved.ts";
 import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
@@ -25,7 +27,7 @@ import {
   wasBusy,
 } from "./search.ts";
 
-/** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
+/** If the plan has no threshold on failures, a step fails when at least this fraction of its requests fail. */
 const MAX_FAILED_FRACTION = 0.01;
 /** `agentsNeeded` plans for at most this utilisation of the agents, because saturated agents inflate latencies. */
 const MAX_UTILISATION = 0.8;
@@ -218,10 +220,15 @@ function targetReason(summary: Summary, failedFraction: number): StepFailure | n
   const failure = mainRequestFailure(summary) ?? failures[0];
   const topFailure = failure && causeOf(failure);
   const top = topFailure === undefined ? "" : `; mostly ${topFailure}`;
-  const crossed = thresholds.find(isFailing);
+  const hasThresholds = hasThresholdOn(summary, "http_req_failed");
+  // Without a threshold on failures, `failedFraction` is stricter than the default one, as it has the unanswered requests too.
+  const crossed = thresholds.find(
+    (one) => isFailing(one) && (hasThresholds || !one.default || one.metric === "checks"),
+  );
   if (crossed !== undefined) return { reason: crossedText(crossed) + top };
+  const [thrown] = endedIterations(summary);
+  if (thrown !== undefined && failedFraction < MAX_FAILED_FRACTION) return { reason: thrown.brief };
   // Requests that never got a response do not affect thresholds, so check for them separately.
-  const hasThresholds = thresholds.some(({ level }) => level !== "warn");
   const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
   if (!(fraction >= MAX_FAILED_FRACTION)) return null;
   const share = `${percent(fraction)} of the requests`;

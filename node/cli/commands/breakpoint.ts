@@ -20,7 +20,8 @@ import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
 import { sourcesOf } from "../../summary/comparing/moved.ts";
-import { exitCode } from "../../summary/judging/findings.ts";
+import { findingsOf } from "../../summary/judging/findings.ts";
+import { exitCode, lenientExitCode, withOutcome } from "../../summary/judging/judge.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { isQueried } from "../../summary/metrics.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
@@ -144,7 +145,7 @@ async function search(
   // On a swarm the next step waits as a scheduled run, so that `status` and `stop` show the search. A test with a setup
   // waits here instead, because its setup would run at once, while the target still recovers.
   const pausesInSwarm = values.to !== null && phaseTimeoutMs(plan, "setup") === null;
-  const here = { source: positionals[0]!, isLocal: values.to === null, python: values.python };
+  const here = { source: positionals[0]!, python: values.python };
   const differences = new Differences({ ...here, warn: (text) => warn(text, io) }, io.env);
   const stopping = new AbortController();
   const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));
@@ -216,12 +217,13 @@ function reportEarlier(summary: Summary | null, text: NodeJS.WritableStream): nu
 /** Returns false if a step's run has ended in a way that says nothing about the rate. */
 function isJudged(summary: Summary): boolean {
   const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
-  const hasFault = summary.refusals?.length || summary.differences || summary.failedIterations?.dataExhausted;
+  const isOtherTest = findingsOf(summary).some(({ claim }) => claim === "test");
+  const hasFault = summary.refusals?.length || isOtherTest || summary.failedIterations?.dataExhausted;
   // If Prometheus gave no value, the failed threshold says nothing about the target.
   const failed = summary.thresholds.filter(({ ok, level }) => !ok && level !== "warn");
   const isBlind =
     failed.length > 0 && failed.every(({ metric, value }) => value === null && isQueried(summary, metric));
-  return (JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind;
+  return (JUDGED.includes(lenientExitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind;
 }
 
 function warnOfEarlier(plan: Plan, io: Io): void {
@@ -244,6 +246,6 @@ async function untilEnded(
     if (stopping.aborted && !isStopped) isStopped = await run.stop().then(() => true);
     const summary = differences.watch(await run.summary(), run);
     observing?.update(summary);
-    if (hasEnded(summary)) return summary;
+    if (hasEnded(summary)) return summary.differences === undefined ? summary : withOutcome(summary);
   }
 }

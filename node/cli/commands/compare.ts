@@ -3,7 +3,7 @@
 import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { printable, printableLines } from "../../common/printable.ts";
-import type { Outcome, Summary } from "../../core/summary-type.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import { CHANGE_COLUMNS, changeCells, selectChanges } from "../../summary/change-view.ts";
 import { caveatsOf, judge, judgeBy } from "../../summary/comparing/baseline.ts";
 import { changesOfSums, compare } from "../../summary/comparing/comparison.ts";
@@ -12,8 +12,10 @@ import { LAST_RUNS } from "../../summary/comparing/noise.ts";
 import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figures.ts";
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
-import { baselineCode, exitCode, findingsOf, warningsOf, warningText } from "../../summary/judging/findings.ts";
-import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
+import { OF_COMMAND } from "../../summary/judging/denials.ts";
+import { findingsOf, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { withOutcome } from "../../summary/judging/judge.ts";
+import { verdictOf } from "../../summary/judging/verdict.ts";
 import {
   TREND_COLUMNS,
   trendFindings,
@@ -94,21 +96,12 @@ function gated(names: readonly string[], summaries: readonly Summary[], maxWorse
       maxWorse,
     ),
   };
-  const own = outcomeOfTool(stored);
-  return own === null
-    ? withOutcome(compared)
-    : withOutcome(compared, own.exitCode || baselineCode(compared), own.reasons);
-}
-
-/** Returns what the run's own tool has decided, or null if our rules or an earlier comparison gave the stored code. */
-function outcomeOfTool(stored: Summary): Pick<Outcome, "exitCode" | "reasons"> | null {
-  const { outcome } = stored;
-  if (outcome === undefined || outcome.exitCode === exitCode(stored)) return null;
-  const found = new Set(findingsOf(stored).map(({ text }) => text));
-  return {
-    exitCode: outcome.exitCode === baselineCode(stored) ? EXIT.pass : outcome.exitCode,
-    reasons: outcome.reasons.filter((text) => !found.has(text)),
-  };
+  // What the run's own command has judged cannot be worked out again.
+  const findings = findingsOf(stored);
+  const unmet = findings.flatMap(({ topic, text, exitCode }) =>
+    topic === OF_COMMAND && exitCode !== undefined ? [{ text, exitCode }] : [],
+  );
+  return withOutcome(compared, { unmet, isStopPlanned: findings.some(({ topic }) => topic === "stopped as planned") });
 }
 
 /** Without a limit, any two runs that have measured something can be looked at. */

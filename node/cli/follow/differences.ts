@@ -31,8 +31,6 @@ const MIN_OVERLOAD_SECONDS = 30;
 export interface DifferenceOptions {
   /** The test's file. It is absent if the command only watches the run. */
   readonly source?: string;
-  /** True for a run on this machine, which a variable never stops. */
-  readonly isLocal?: boolean;
   /** The Python that the user has named for a locustfile. */
   readonly python?: string | null | undefined;
   warn?(text: string): void;
@@ -82,12 +80,13 @@ export class Differences {
     const files = (summary.missedFiles ?? []).flatMap(
       ({ name, found }) => this.#files.getOrInsertComputed(name, () => this.#nameHere(name, found, summary)) ?? [],
     );
-    const isUntested = isFinal && untested(summary).length > 0;
-    const counts = !this.#options.isLocal && (!summary.mayLackVariables || isUntested);
     return adding(unsent.length === 0 ? summary : { ...summary, unsentVariables: unsent }, [
       ...all("file", files),
       ...all("import", this.#importsOf(summary)),
-      ...all("variable", counts ? ofTest.filter((name) => !describesMachine(name)) : []),
+      ...all(
+        "variable",
+        ofTest.filter((name) => !describesMachine(name)),
+      ),
       ...all("shared file", this.#options.sharedFiles?.(isFinal) ?? []),
     ]);
   }
@@ -126,10 +125,7 @@ export class Differences {
   }
 }
 
-/**
- * A run that has tested nothing exits with 0, as the real tool would. This adds the causes that lie in a remote swarm, and
- * that the tool would not have met here.
- */
+/** Adds the causes for which a run has tested nothing, if they lie in a remote swarm and a tool would not have met them here. */
 export async function withCausesInSwarm(summary: Summary): Promise<Summary> {
   if (untested(summary).length === 0) return summary;
   const { requests, iterations, targets = [] } = summary;

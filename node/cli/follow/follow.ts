@@ -10,8 +10,8 @@ import type { Summary } from "../../core/summary-type.ts";
 import { shrinkHeapRegularly } from "../../engine/threads/garbage.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
 import { movedLines, withoutPoints } from "../../summary/comparing/moved.ts";
-import { baselineCode, exitCode, warningsOf, warningText } from "../../summary/judging/findings.ts";
-import { withOutcome } from "../../summary/judging/verdict.ts";
+import { warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { withOutcome } from "../../summary/judging/judge.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { actionText, unreachedText } from "../../summary/rendering/subject.ts";
@@ -20,7 +20,8 @@ import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../out
 import { type Progress, startProgress, withShortfallNotes } from "../output/progress.ts";
 import { warn } from "../warnings.ts";
 import type { BaselineOptions, Baselines } from "./baselines.ts";
-import { type DifferenceOptions, Differences, withCausesInSwarm } from "./differences.ts";
+import { type ConclusionOptions, concluded, exitCodeFor, type VerdictKeeper } from "./conclusion.ts";
+import { type DifferenceOptions, Differences } from "./differences.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
 import type { MessageSource } from "./messages.ts";
@@ -40,7 +41,7 @@ const ROWS_PER_POLL = 2000;
 const MAX_POLL_INTERVALS = 5;
 
 /** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
-export interface RunSource {
+export interface RunSource extends VerdictKeeper {
   readonly run: string;
   /** The name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;
@@ -60,8 +61,6 @@ export interface RunSource {
   readonly samples?: SampleSource;
   /** Exchanges messages with the run's child processes. Undefined if another command started the run. */
   readonly messages?: MessageSource | undefined;
-  /** Stores the verdict with the run, for what the agents cannot know themselves. */
-  keepVerdict?(verdict: Pick<Summary, "outcome" | "baseline" | "observed">): Promise<void>;
   /** Resolves to the agents that have not confirmed the stop, if that is known. */
   stop(options?: { readonly isGraceful: boolean }): Promise<Pick<StopResponse, "unreached"> | void>;
   /** Resolves when the agent in this process has finished sending load. Undefined for a remote run. */
@@ -78,7 +77,8 @@ export interface Companion {
   end?(summary: Summary | null): Promise<void> | void;
 }
 
-export interface FollowOptions extends OutputOptions, BaselineOptions, DifferenceOptions, ObserveOptions {
+export interface FollowOptions
+  extends OutputOptions, BaselineOptions, DifferenceOptions, ObserveOptions, ConclusionOptions {
   readonly onInterrupt: SignalPolicy["onInterrupt"];
   /** The command reads these files, so no output may overwrite them. */
   readonly inputs?: readonly string[];
@@ -88,10 +88,6 @@ export interface FollowOptions extends OutputOptions, BaselineOptions, Differenc
     | undefined;
   /** Starts a side task when the run starts. The task's `end` is awaited before `afterRun` is called. */
   readonly beside?: ((source: RunSource) => Companion) | undefined;
-  /** Replaces the exit code of a run that has ended. */
-  readonly exitCodeOf?: ((summary: Summary, usual: number) => number) | undefined;
-  /** Returns the reasons why `exitCodeOf` fails the run, if it does. They are listed first in the run's verdict. */
-  readonly reasonsOf?: ((summary: Summary) => readonly string[]) | undefined;
   /** Replaces the progress display. */
   readonly progress?: Progress | undefined;
   /** If set, the run's log lines are passed to this function instead of being printed. */
@@ -132,7 +128,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     let known = source.plan === undefined ? null : emptySummary(source.run, source.plan);
     using observing = observe?.();
     const companion = options.beside?.(source);
-    const differences = new Differences({ ...options, isLocal: source.address === undefined }, io.env);
+    const differences = new Differences(options, io.env);
     const onSummary = (summary: Summary): void => {
       known = betterOf(known, differences.watch(summary, onInterrupt === "stop" ? source : null));
       companion?.update?.(summary);
@@ -155,21 +151,19 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
       await companion?.end?.(null);
       if (known === null) throw error;
       const lost = asLost(source, error);
-      await write(judged(asPartial(known), EXIT.unreachable, options)).catch((failure: LoadswarmError) => {
-        throw new LoadswarmError(failure.code, `${(lost as Error).message}; ${failure.message}`, failure.hint, failure);
-      });
+      await write(partialOf(known, EXIT.unreachable)).catch((failure) => Promise.reject(both(lost as Error, failure)));
       throw lost;
     }
     if (end === null) {
       await companion?.end?.(null);
       // No agent is reachable, so the user cannot fetch the results later. Write what is known now.
-      if (known !== null && source.isOutOfReach?.()) await write(judged(asPartial(known), EXIT.interrupted, options));
+      if (known !== null && source.isOutOfReach?.()) await write(partialOf(known, EXIT.interrupted));
       return EXIT.interrupted;
     }
     const comparison = await comparisonOf(end, baselines, observing);
     const setupData = async (): Promise<string | null> => (await source.setupData?.()) ?? null;
     let isReplaced = false;
-    let summary: Summary;
+    let code: number;
     let failure: LoadswarmError | undefined;
     try {
       await companion?.end?.(end);
@@ -178,11 +172,12 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     } catch (error) {
       throw (failure = error as LoadswarmError);
     } finally {
-      summary = await concluded({ ...differences.addTo(end, true), ...comparison }, end, source, options, io);
+      const summary = await concluded({ ...differences.addTo(end, true), ...comparison }, end, source, options, io);
+      code = exitCodeFor(summary, options, io);
       await write(summary, !isReplaced || summary.differences !== undefined, failure);
       baselines?.advise?.(summary);
     }
-    return summary.outcome!.exitCode;
+    return code;
   };
   return { note: (text) => progress.note(text), finish };
 }
@@ -198,37 +193,13 @@ async function comparisonOf(end: Summary, baselines: Baselines | null, observing
   return { ...withoutPoints(observed), ...(baseline && { baseline }) };
 }
 
-function judged(summary: Summary, code: number, { reasonsOf }: FollowOptions): Summary {
-  return withOutcome(summary, code, summary.differences === undefined ? reasonsOf?.(summary) : []);
+function both(first: Error, second: LoadswarmError): LoadswarmError {
+  return new LoadswarmError(second.code, `${first.message}; ${second.message}`, second.hint, second);
 }
 
-/**
- * Gives an ended run its one verdict. `end` is the agents' summary. They learn the verdict if it comes from baselines,
- * from this machine or from a rule of the tool that the command imitates, because they would otherwise give another.
- */
-async function concluded(compared: Summary, end: Summary, source: RunSource, options: FollowOptions, io: Io) {
-  const usual = exitCode(end);
-  const isStored =
-    end.baseline !== undefined ||
-    (end.outcome?.result === "failed" && usual === EXIT.pass) ||
-    (end.outcome?.exitCode === EXIT.rateNotMet && usual !== EXIT.rateNotMet);
-  if (isStored && end.outcome !== undefined) return end;
-  // Apply the baseline after `exitCodeOf`, so that a regression has the same exit code for every tool.
-  const code = (options.exitCodeOf?.(end, usual) ?? usual) || baselineCode(compared);
-  const isOwn = options.source !== undefined;
-  const found =
-    code === EXIT.pass && isOwn && source.address !== undefined ? await withCausesInSwarm(compared) : compared;
-  const summary = judged(found, found.differences === undefined ? code : exitCode(found), options);
-  const { outcome, baseline, observed } = summary;
-  const isNews =
-    found.differences === undefined ? outcome!.result === "failed" && end.outcome?.exitCode === EXIT.pass : isOwn;
-  if (baseline === undefined && !isNews && !options.observe?.length) return summary;
-  const verdict = { outcome: outcome!, ...(baseline && { baseline }), ...(observed?.sources && { observed }) };
-  await source.keepVerdict?.(verdict).catch((error: unknown) => {
-    if (!(error instanceof LoadswarmError)) throw error;
-    warn(`the verdict was not stored with the run, so its report may differ: ${error.message}`, io);
-  });
-  return summary;
+function partialOf(known: Summary, exitCode: number): Summary {
+  const summary = withOutcome(asPartial(known));
+  return { ...summary, outcome: { ...summary.outcome!, exitCode } };
 }
 
 /** Prints warnings about the baseline and the observed series, in place of our text summary, which includes them. */

@@ -4,9 +4,9 @@ import { EXIT, usageError } from "../../common/errors.ts";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import { standardStream } from "../../common/standard-stream.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { Finding, Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
-import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
+import { verdictOf } from "../../summary/judging/verdict.ts";
 import { RENDERERS } from "../../summary/rendering/renderers.ts";
 import type { TextOptions } from "../../summary/rendering/text.ts";
 import { unguarded } from "./guarded-stream.ts";
@@ -74,15 +74,17 @@ export function checkOutputs(options: OutputOptions, inputs: readonly string[], 
 
 /** Returns the summary marked as failed, for an error that the command meets after the run has ended. */
 export function failedBy(summary: Summary, messages: readonly string[], exitCode: number = EXIT.internal): Summary {
-  const reasons = [...messages, ...(summary.outcome?.reasons ?? [])];
-  return { ...summary, outcome: { result: "failed", exitCode, reasons } };
+  const { reasons = [], findings = [] } = summary.outcome ?? {};
+  const own = messages.map((text): Finding => {
+    return { topic: "output", claim: "test", text, exitCode, label: "failed", reason: true };
+  });
+  const outcome = { result: "failed", exitCode, headline: messages.join("; ") } as const;
+  return { ...summary, outcome: { ...outcome, reasons: [...messages, ...reasons], findings: [...own, ...findings] } };
 }
 
 /** Writes the text summary and each requested format, even if some fail. @throws LoadswarmError OUTPUT_FAILED */
 export async function writeOutputs(whole: Summary, options: OutputOptions, io: Io): Promise<void> {
-  // Summaries that earlier releases stored have no outcome.
-  const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
-  const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
+  const ofRun = options["no-samples"] ? withoutSamples(whole) : whole;
   let summary = ofRun;
   const { reasonsText, summaryText, supplementText } = await import("../../summary/rendering/text.ts");
   const listsAll = options["all-steps"] ?? false;

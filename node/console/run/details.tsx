@@ -9,7 +9,7 @@ import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
 import { measuredText, metricTablesOf, trendValue } from "../../summary/metrics.ts";
 import { rowName } from "../../summary/selection.ts";
-import { hasEnded, isFailing, lacksData } from "../../summary/state.ts";
+import { hasEnded, isFailing, kindText, lacksData } from "../../summary/state.ts";
 import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
 import { type Column, figures, Table } from "../base/table.tsx";
@@ -95,7 +95,7 @@ export function Thresholds({ summary }: { summary: Summary }): VNode {
       keyOf={({ metric, expression, level }) => `${metric} ${expression} ${level}`}
       columns={[
         { title: "Metric", kind: "wide", value: ({ metric }) => metric },
-        { title: "Must be", kind: "text", value: ({ expression }) => expression },
+        { title: "Must be", kind: "text", value: (result) => result.expression + kindText(result) },
         { title: "Is", value: ({ value }) => value, cell: (result) => measuredText(result, summary) },
         { title: "Result", value: ({ ok }) => Number(!ok), cell: badge },
       ]}

@@ -9,15 +9,13 @@ import {
   UNSET_LIBRARY_VARIABLES,
   UNSET_VARIABLES,
 } from "../../metrics/series/series.ts";
-import type { Plan } from "../../plan/types.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { tagOf } from "./series-table.ts";
 
-export function missesOf(
-  { readings }: Merged,
-  { mayLackVariables }: Plan,
-): Pick<Summary, "unsetVariables" | "unsetLibraryVariables" | "mayLackVariables" | "missedFiles" | "missedImports"> {
+export function missesOf({
+  readings,
+}: Merged): Pick<Summary, "unsetVariables" | "unsetLibraryVariables" | "missedFiles" | "missedImports"> {
   const namesOf = (metric: string): string[] =>
     [...readings.tableOf(metric).by("name").keys()].sort().slice(0, MAX_UNSET_VARIABLES);
   const variables = namesOf(UNSET_VARIABLES);
@@ -33,7 +31,7 @@ export function missesOf(
   const rankOf = ({ name }: { name: string }): string => `${Number(!name.includes("*"))}${name}`;
   files.sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
   return {
-    ...(variables.length > 0 && { unsetVariables: variables, ...(mayLackVariables && { mayLackVariables }) }),
+    ...(variables.length > 0 && { unsetVariables: variables }),
     ...(ofLibraries.length > 0 && { unsetLibraryVariables: ofLibraries }),
     ...(files.length > 0 && { missedFiles: files.slice(0, MAX_MISSED_FILES) }),
     ...(imports.length > 0 && { missedImports: imports.slice(0, 2 * MAX_MISSED_IMPORTS) }),

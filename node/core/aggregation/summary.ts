@@ -34,6 +34,7 @@ import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { countedMsOf, scenarioMsOf } from "./counted-time.ts";
+import { defaultThresholdsOf, unjudgedOf } from "./default-thresholds.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -69,7 +70,7 @@ import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
-import { crossedInWindow, type ThresholdInput, evaluateThreshold, unjudgedOf } from "./thresholds.ts";
+import { crossedInWindow, type ThresholdInput, evaluateThreshold } from "./thresholds.ts";
 import { timelineOf } from "./timeline.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
@@ -144,7 +145,7 @@ export function summarise(
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
     ...plannedOf(plan, merged, clock),
-    ...missesOf(merged, plan),
+    ...missesOf(merged),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
     ...gaps,
@@ -174,9 +175,10 @@ export function summarise(
 }
 
 function thresholdsOf({ spec, control: { crossing } }: RunRecord, evidence: ThresholdInput): Summary["thresholds"] {
-  return spec.plan.thresholds.map((threshold, index) =>
+  const own = spec.plan.thresholds.map((threshold, index) =>
     index === crossing?.threshold ? crossedInWindow(threshold, crossing) : evaluateThreshold(threshold, evidence),
   );
+  return [...own, ...defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings)];
 }
 
 /** Returns whether a stop has cut the run short. A run without a duration has its normal end in a stop. */
@@ -342,7 +344,7 @@ function waitOf(
 }
 
 function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdict"] {
-  if (thresholds.length === 0) return "none";
+  if (thresholds.every((one) => one.default && one.ok)) return "none";
   return thresholds.every(({ ok, level }) => ok || level === "warn") ? "pass" : "fail";
 }
 

@@ -1,17 +1,14 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { NO_RESPONSE } from "../../metrics/results.ts";
-import { INTERNAL_PREFIX, SCRAPES, type Counter, type Rate } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, SCRAPES, type Counter } from "../../metrics/series/series.ts";
 import { bucketOf, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
 import { isOnTarget } from "../../plan/syntax/thresholds.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { Crossing } from "../records.ts";
-import type { Summary, ThresholdResult } from "../summary-type.ts";
+import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, type Reading, type Readings, type RequestSeries } from "./readings.ts";
-import { tagOf } from "./series-table.ts";
-import { sum } from "./sums.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -97,36 +94,6 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   }
   return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
 }
-
-/** Counts the failed requests that lie outside every threshold on failures, because those excuse only what they select. */
-export function unjudgedOf(thresholds: readonly Threshold[], readings: Readings): Pick<Summary, "unjudged"> {
-  const limits = thresholds.filter(({ metric, level }) => level !== "warn" && FAILURE_RATES.includes(metric));
-  if (limits.length === 0) return {};
-  const judged = new Set(limits.flatMap(({ metric, tags }) => readings.requestsOf(metric, tags)));
-  // A zone's requests are not told apart by tags, so a threshold on a zone excuses as many as have failed there.
-  const ofZones = new Map(
-    limits
-      .filter(({ metric, tags }) => "zone" in tags && readings.requestsOf(metric, tags).length === 0)
-      .map(({ metric, tags }) => [
-        selectorOf({ metric, tags }),
-        (readings.ofZone(metric, tags) as Rate | null)?.hits ?? 0,
-      ]),
-  );
-  const others = readings.requests.all.filter((series) => !judged.has(series));
-  const failed = Math.max(0, countOf(others, "failed") - sum([...ofZones.values()]));
-  // Failures lack the tags that thresholds select by. So those without a response are told by their missing status.
-  const hasNoStatus = (series: RequestSeries[number]): boolean => !(Number(tagOf(series, "status")) > 0);
-  const unreached = readings.failures.all.filter((series) => NO_RESPONSE.has(tagOf(series, "kind")));
-  // As in k6, a script's request without a response callback has not failed, whatever became of it.
-  const lacking = sum(others.filter(hasNoStatus).map(({ count, judged, failed }) => count - judged + failed));
-  const withoutResponse = Math.min(
-    Math.max(0, lacking - sum([...ofZones.values()])),
-    sum(unreached.map(({ value }) => value.count)),
-  );
-  return { unjudged: { failed, withoutResponse } };
-}
-
-const FAILURE_RATES = ["http_req_failed", "call_failed"];
 
 /** Returns the selector of a threshold as `metric` or `metric{tag:value}`. */
 export function selectorOf(threshold: Pick<Threshold, "metric" | "tags">): string {

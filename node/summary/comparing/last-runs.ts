@@ -1,13 +1,13 @@
 // Implements `--baseline last`: chooses a run's baselines from the history of its test.
 
 import type { Baseline, Summary } from "../../core/summary-type.ts";
-import { verdictOf } from "../judging/verdict.ts";
+import { findingsOf } from "../judging/findings.ts";
 import { judgeAfter } from "./baseline.ts";
 import { LAST_RUNS } from "./noise.ts";
 import { whySpoiled, whyUnlike } from "./run-figures.ts";
 import { isSameLoad, isSameTest } from "./same-test.ts";
 
-/** "unjudged" runs passed without a limit or a baseline. "unusable" ones failed for a reason of their own. */
+/** "unjudged" runs had no limit or no baseline, and nothing else was wrong. "unusable" ones failed for a reason of their own. */
 type Role = "baseline" | "unjudged" | "narrow" | "rejected" | "unusable";
 
 /**
@@ -24,8 +24,8 @@ function roleOf(summary: Summary): Role {
   if (whySpoiled(summary) !== null) return "unusable";
   if (summary.accepted) return "baseline";
   if (summary.baseline?.narrow) return "narrow";
-  if (result === "failed" || result === "incomplete") return "rejected";
-  if (verdictOf(summary).word !== "PASSED") return "unusable";
+  if (result === "failed" || (result === "incomplete" && !summary.baseline!.first)) return "rejected";
+  if (findingsOf(summary).some(({ claim, topic }) => claim !== null && topic !== "baseline")) return "unusable";
   return result === "passed" ? "baseline" : "unjudged";
 }
 
@@ -71,7 +71,7 @@ export class LastRuns {
       if (role === "narrow" && chosen.length > 0) chosen.push(one);
       if (role === "baseline") trusted = 0;
       if (role === "baseline" || (role === "unjudged" && !hasFailed && trusted-- > 0)) chosen.push(one);
-      // Runs of earlier releases, and runs without a limit, have no verdict of their own, so they are judged here.
+      // Runs without a limit have no verdict of their own, so they are judged here.
       else if (role === "unjudged" && chosen.length > 0 && isPassing(judgeAfter(one, chosen, maxWorse)))
         chosen.push(one);
     }
@@ -82,9 +82,9 @@ export class LastRuns {
     });
     const notes = [...baseline.notes, ...spoiled, ...(chosen.length === 0 && this.#note !== null ? [this.#note] : [])];
     if (chosen.length > 0) return { ...baseline, notes };
-    // Only a first run passes without a baseline. Otherwise a regression would pass once the history is full of it.
+    // Only a first run becomes a baseline without being compared. Otherwise a regression would pass once the history is full of it.
     if (hasFailed && maxWorse !== null) return { ...baseline, result: "incomplete", notes: [NO_BASELINE_LEFT] };
-    return { ...baseline, result: "none", notes };
+    return { ...baseline, result: maxWorse === null ? "none" : "incomplete", first: true, notes };
   }
 
   #count(role: Role): number {

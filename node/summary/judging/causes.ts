@@ -1,13 +1,15 @@
-// Says why a run has failed: its baselines, its failed requests and its failed calls.
+// Says why a run has failed: its baselines, and its failed requests, calls and checks.
 
 import type { Baseline, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, figureName, sizeText } from "../change-view.ts";
-import { causeOf } from "../failures.ts";
+import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
-import { nounOf } from "../metrics.ts";
+import { baseName, nounOf } from "../metrics.ts";
+import { briefName, endpointText } from "../periods.ts";
 import { rootOf, variableOf } from "../shared-causes.ts";
+import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
-import { MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
+import { advised, MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
 
 export function baselineClause({ runs, worse, drift, blind }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
@@ -22,6 +24,11 @@ function worseText({ change, noise }: Regression): string {
 }
 
 export function baselineReasons({ baseline }: Summary): Reason[] {
+  if (baseline?.result === "incomplete" && baseline.first)
+    return advised(
+      "there was no baseline",
+      "this run becomes the baseline if nothing else is wrong, so run the test again",
+    );
   if (baseline?.result === "incomplete") {
     const busy = "the run looks worse, but its machine was busy; repeat it";
     const brief = "the run cannot be judged against its baseline";
@@ -71,4 +78,22 @@ export function failedCalls(summary: Summary): Reason[] {
   if (first === undefined || rate?.type !== "rate") return [];
   const brief = `${rate.passes} of ${counted(rate.passes + rate.fails, "call")} failed`;
   return [{ text: `${brief}, most often with error "${first.reason}"`, brief }];
+}
+
+/** Names the check that has failed most, with its step. Checks that a crossed threshold names come first. */
+export function failedChecks(summary: Summary): Reason[] {
+  const failed = Object.entries(summary.checks).filter(([, { fails }]) => fails > 0);
+  if (failed.length === 0) return [];
+  const selectors = summary.thresholds.filter((one) => isFailing(one) && baseName(one.metric) === "checks");
+  const isSelected = (name: string): number => Number(selectors.some(({ metric }) => metric.includes(`check:${name}`)));
+  const [[name, { fails }]] = failed.sort(
+    ([a, ofA], [b, ofB]) => isSelected(b) - isSelected(a) || ofB.fails - ofA.fails,
+  ) as [(typeof failed)[number]];
+  // A plan's check has its step in its name already.
+  const steps = (summary.failures ?? []).filter((one) => one.kind === "check" && one.reason === name && one.name);
+  const [step, ...others] = new Set(steps.map((one) => one.name));
+  const where = step === undefined ? "" : ` ${others.length > 0 ? "most often " : ""}at ${endpointText(step, summary)}`;
+  const more = failed.length > 1 ? `, and ${counted(failed.length - 1, "other check")} failed` : "";
+  const text = `the check "${briefName(name)}" failed ${timesText(fails)}${where}${more}`;
+  return [{ text, brief: text, clause: `${counted(failed.length, "check")} failed` }];
 }

@@ -1,6 +1,12 @@
 // Reads the counts that several rules of the verdict compare.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { followsK6 } from "../k6-conventions.ts";
+import { baseName } from "../metrics.ts";
+import { ownThresholds } from "../state.ts";
+
+/** These errors are not the target's failures. */
+const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"]);
 
 export function errorCount({ errors }: Summary, wanted: string): number {
   return errors.find(({ kind }) => kind === wanted)?.count ?? 0;
@@ -15,4 +21,25 @@ export function attemptsOf({ requests, metrics, steps }: Summary, part: number):
   const areRequests = Object.values(steps).some(({ protocol }) => protocol === "ws");
   const handshakes = sessions?.type === "counter" && !areRequests ? sessions.count : 0;
   return Math.max(part, requests.total + requests.unanswered + handshakes);
+}
+
+export function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => boolean): number {
+  return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
+}
+
+/** Returns true if the test has a threshold of its own on this metric, with whatever tags. */
+export function hasThresholdOn(summary: Summary, name: string): boolean {
+  return ownThresholds(summary).some(({ metric }) => baseName(metric) === name);
+}
+
+/** As in k6, `http_req_failed` leaves out a script's gRPC calls, event streams, WebSockets and requests without a callback. */
+export function uncountedOf(summary: Summary): number {
+  if (!followsK6(summary)) return 0;
+  const { errors, metrics, requests, packages } = summary;
+  const isError = (kind: string): boolean => errors.some((error) => error.kind === kind) && !UNFAILED_KINDS.has(kind);
+  const all = countOfKinds(summary, (kind) => kind === "status" || isError(kind));
+  const counted = metrics["http_req_failed"];
+  return (
+    Math.max(all, requests.failed) - (counted?.type === "rate" ? counted.passes : 0) - (packages?.failedCalls ?? 0)
+  );
 }

@@ -1,18 +1,21 @@
-// Turns a summary into its findings. The verdict's word and headline, the warnings and the exit code are all read from them.
+// Applies the rules of the verdict to a summary.
 
-import { EXIT } from "../../common/errors.ts";
-import type { Summary } from "../../core/summary-type.ts";
-import { MAX_QUOTED_CHARS } from "./reason.ts";
-import { type Rule, RULES } from "./rules.ts";
+import type { Finding, Summary } from "../../core/summary-type.ts";
+import { DENIALS } from "./denials.ts";
+import { HARMLESS } from "./harmless.ts";
+import { MAX_QUOTED_CHARS, type Reason, type Subject } from "./reason.ts";
+import type { OfCommand, Rule } from "./rule.ts";
 
-export interface Finding extends Pick<Rule, "topic" | "weight" | "label" | "explains" | "toldBy"> {
-  readonly exitCode: number;
-  readonly text: string;
+export const RULES: readonly Rule[] = [...DENIALS, ...HARMLESS];
+
+/** A finding, with what the verdict needs in order to choose its reasons and its headline. */
+export interface Found {
+  readonly rule: Rule;
+  readonly finding: Finding;
+  readonly about: readonly Subject[];
   /** The short forms for the headline of a run that has not passed, and of one that has. `clause` may be empty. */
   readonly brief: string;
   readonly clause: string;
-  /** The text among a report's warnings, or null if the finding is not listed there. */
-  readonly warning: string | null;
 }
 
 export interface Warning {
@@ -20,53 +23,47 @@ export interface Warning {
   readonly text: string;
 }
 
-/** Returns the findings, the most serious first. */
-export function findingsOf(summary: Summary, rules = RULES): Finding[] {
-  return rules.flatMap(({ find, clause, warning, isNamed, exitCode = EXIT.pass, when: _when, ...rule }) =>
-    find(summary).map((found): Finding => {
-      const own = typeof found === "string" ? found : found.text;
-      const text = isNamed ? warningText({ topic: rule.topic, text: own }) : own;
-      const whole = isNamed && text.length > MAX_QUOTED_CHARS ? rule.topic : text;
-      const brief = typeof found === "string" ? whole : found.brief;
-      return {
-        ...rule,
-        exitCode,
-        text,
-        brief,
-        clause:
-          typeof clause === "function"
-            ? clause(summary)
-            : (clause ?? (typeof found === "string" ? brief : (found.clause ?? brief))),
-        warning: warning === undefined ? null : warning === true ? own : warning(summary),
-      };
-    }),
+/** Returns what the rules find, the most serious first. A warning is harmless only if no rule denies a claim with it. */
+export function find(summary: Summary, command: OfCommand = {}, rules = RULES): Found[] {
+  const all = rules.flatMap((rule) => rule.find(summary, command).map((one) => foundBy(rule, one, summary)));
+  const denying = new Set(
+    all.flatMap(({ finding }) => (finding.claim !== null && finding.warning ? finding.topic : [])),
   );
+  return all.filter(({ finding }) => finding.claim !== null || !denying.has(finding.topic));
 }
 
-const DECIDING = RULES.filter(({ weight }) => weight === "decides");
-
-/** Returns the finding that gives the exit code. Agents ask this of every stored run, so the other rules are skipped. */
-export function decidingOf(summary: Summary): Finding | undefined {
-  return findingsOf(summary, DECIDING)[0];
+function foundBy(rule: Rule, given: string | Reason, summary: Summary): Found {
+  const { topic, claim, clause, warning, isNamed } = rule;
+  const reason: Partial<Reason> & Pick<Reason, "text"> = typeof given === "string" ? { text: given } : given;
+  const text = isNamed ? warningText({ topic, text: reason.text }) : reason.text;
+  const brief = reason.brief ?? (isNamed && text.length > MAX_QUOTED_CHARS ? topic : text);
+  const finding: Finding = {
+    topic,
+    claim,
+    text,
+    ...(rule.claim !== null && { exitCode: reason.exitCode ?? rule.exitCode, label: rule.label }),
+    ...(rule.claim !== null && rule.strict && { strict: true }),
+    ...(warning !== undefined && { warning: warning === true ? reason.text : warning(summary) }),
+  };
+  return {
+    rule,
+    finding,
+    about: reason.about ?? rule.about ?? ["unknown"],
+    brief,
+    clause: typeof clause === "function" ? clause(summary) : (clause ?? reason.clause ?? brief),
+  };
 }
 
-/** Returns the exit code of `run`, `publish` and `watch` for a run that has ended or whose summary is partial. */
-export function exitCode(summary: Summary): number {
-  return decidingOf(summary)?.exitCode ?? EXIT.pass;
+/** Returns the findings of the run's outcome. A run that has not ended has none yet, so its findings are those of now. */
+export function findingsOf(summary: Summary): readonly Finding[] {
+  return summary.outcome?.findings ?? find(summary).map(({ finding }) => finding);
 }
-
-const OF_BASELINE = DECIDING.filter(({ topic }) => topic === "baseline");
-
-/** Returns the exit code that the comparison gives a run that its own tool has passed. */
-export function baselineCode(summary: Summary): number {
-  return findingsOf(summary, OF_BASELINE)[0]?.exitCode ?? EXIT.pass;
-}
-
-const OF_WARNINGS = RULES.filter(({ warning }) => warning !== undefined).toReversed();
 
 /** Returns the warnings, the most serious last, where a terminal shows them beside the verdict. */
 export function warningsOf(summary: Summary): Warning[] {
-  return findingsOf(summary, OF_WARNINGS).map(({ topic, warning }) => ({ topic, text: warning! }));
+  return findingsOf(summary)
+    .flatMap(({ topic, warning }) => (warning === undefined ? [] : [{ topic, text: warning }]))
+    .reverse();
 }
 
 export function warningText({ topic, text }: Warning): string {

@@ -52,16 +52,19 @@ export function periodWarnings(summary: Summary): { topic: string; text: string 
   return periodReasons(summary).map(({ text }) => ({ topic: HAPPENED, text }));
 }
 
-/** Returns the periods for the first line. If missing load has decided the run, those that have cost load come first. */
-export function headlinePeriods(summary: Summary, isLoadMissing: boolean): { named: Period[]; clauses: string[] } {
-  const hasCost = (one: Period): number => Number(isLoadMissing && (missedIn(one) > 0 || one.missedVuSeconds! > 0));
-  const all = mostSeriousFirst(periodsOf(summary)).sort((a, b) => hasCost(b) - hasCost(a));
+/** Chooses among `periods` those for the first line. */
+export function headlinePeriods(
+  summary: Summary,
+  periods: readonly Period[],
+  comesFirst: (period: Period) => boolean = () => false,
+): { named: Period[]; clauses: string[] } {
+  const all = mostSeriousFirst(periods).sort((a, b) => Number(comesFirst(b)) - Number(comesFirst(a)));
   // Another kind of trouble tells more than the same one again.
   const ofEachKind = [...Map.groupBy(all, ({ kind, detail }) => `${kind} ${detail}`).values()].map(([first]) => first!);
   const named = [...new Set([...ofEachKind, ...all])]
     .slice(0, MAX_IN_HEADLINE)
     .sort((a, b) => a.atSeconds - b.atSeconds);
-  const more = all.length - named.length + (summary.timelineOmitted ?? 0);
+  const more = all.length === 0 ? 0 : all.length - named.length + (summary.timelineOmitted ?? 0);
   const rest = more > 0 ? [`${counted(more, "more period")} of trouble`] : [];
   return { named, clauses: [...named.map((one) => periodBrief(one, summary)), ...rest] };
 }
@@ -85,8 +88,8 @@ export function causesOf(
     .sort((a, b) => b.part - a.part);
   const named = all.filter(({ part }) => part >= MIN_CAUSE_FRACTION);
   const rest = 1 - all.reduce((sum, { part }) => sum + part, 0);
-  // Periods that the summary has left out may account for the rest, and so may those of a summary without a timeline.
-  const isComplete = summary.timeline !== undefined && summary.timelineOmitted === undefined;
+  // Periods that the summary has left out may account for the rest.
+  const isComplete = summary.timelineOmitted === undefined;
   const isSole = named.length === 1 && named[0]!.part > 1 - MIN_CAUSE_FRACTION;
   const texts = named.map(
     ({ why, part }) => `${isSole ? "" : `about ${Math.round(100 * part)}% of them `}because ${why}`,

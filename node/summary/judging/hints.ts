@@ -156,7 +156,7 @@ const BY_KIND: Readonly<Record<string, string>> = {
     "`noConnectionReuse` in a script.",
   capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
   unknown:
-    "The cause is not known, because agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
+    "The cause is not known, because agents of an earlier release ran these requests or forwarded their results.",
   exception: "An exception ends its iteration only. Run one iteration with `loadswarm debug` to see what led to it.",
   data_exhausted: "A table with `order: unique` gives each row once. Add rows, shorten the run or use another order.",
   repeated: "As k6 does, the script sent the request again. Check the target's keep-alive timeout, and for restarts.",

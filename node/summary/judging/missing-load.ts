@@ -1,6 +1,6 @@
 // Finds the planned load that the generator failed to send, and explains it.
 
-import type { Period, Summary } from "../../core/summary-type.ts";
+import type { IterationCounts, Period, Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
@@ -8,9 +8,11 @@ import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
 import { counted, duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
+import { baseName, nounOf } from "../metrics.ts";
 import { shortageAdvice, takerText } from "../other-runs.ts";
 import { briefName, periodsOf } from "../periods.ts";
-import { attemptsOf, errorCount } from "./counts.ts";
+import { ownThresholds } from "../state.ts";
+import { attemptsOf, errorCount, hasThresholdOn } from "./counts.ts";
 import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happened.ts";
 import { starvation } from "./own-delay.ts";
 import type { Reason } from "./reason.ts";
@@ -26,7 +28,7 @@ const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
  * These drop reasons come from limits in the plan. Every other reason counts against the generator, including any that
  * a later version adds.
  */
-export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
+const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
 
 /** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
 const LATE_LIMIT_ADVICE =
@@ -65,11 +67,9 @@ function explained(
   // These have no time in the timeline, and are reasons of their own.
   const isTold = [refusals, emptyZones, crashedThreads, exhaustedData].some((find) => find(summary).length > 0);
   const rest = isTold ? "" : unexplainedText(unexplained);
-  const blocked = followsK6(summary) ? ", or the script may have blocked a load thread" : "";
-  const likely = summary.unready?.length
-    ? "an agent may have been left out only after the start"
-    : `an agent may run an older release, which records no causes${blocked}`;
-  const guess = rest === "" ? "" : `; ${likely}`;
+  const blocked = followsK6(summary) ? "; the script may have blocked a load thread" : "";
+  const likely = summary.unready?.length ? "; an agent may have been left out only after the start" : blocked;
+  const guess = rest === "" ? "" : likely;
   const { lost } = summary.agents;
   const ofAgents = lost > 0 ? `; ${counted(lost, "agent")} crashed or lost contact with the swarm` : "";
   const advice = because === "" && !isTold ? `${ofAgents}; see the agents' logs` : "";
@@ -167,17 +167,63 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
   );
 }
 
-function missedIterations(summary: Summary): Reason[] {
-  const { iterations, generator, state } = summary;
-  const { scheduled, lost } = iterations;
-  // A run that was ended early drops its remaining iterations on purpose.
+/** Counts the dropped iterations that count against the generator. A run that was ended early drops its rest on purpose. */
+function droppedByGenerator({ iterations, state, stoppedByTest }: Summary): number {
   const isExcused = (reason: string): boolean =>
-    PLAN_LIMIT_REASONS.has(reason) ||
-    (reason === "stopped" && (state !== "finished" || summary.stoppedByTest === true));
-  const dropped = Object.entries(iterations.dropped).reduce(
-    (sum, [reason, count]) => (isExcused(reason) ? sum : sum + count),
-    0,
+    PLAN_LIMIT_REASONS.has(reason) || (reason === "stopped" && (state !== "finished" || stoppedByTest === true));
+  return Object.entries(iterations.dropped).reduce((sum, [reason, count]) => sum + (isExcused(reason) ? 0 : count), 0);
+}
+
+/** Counts and describes what the plan's own limits have dropped of these iterations. */
+export function droppedByPlan(summary: Summary, all: readonly IterationCounts[]): { count: number; text: string } {
+  const countOf = (reason: string): number => all.reduce((sum, { dropped }) => sum + (dropped[reason] ?? 0), 0);
+  const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => countOf(reason) > 0);
+  const count = reasons.reduce((sum, reason) => sum + countOf(reason), 0);
+  const { scheduled } = summary.iterations;
+  const ofTarget = periodsOf(summary).filter(({ side }) => side === "target");
+  const hasWaited = 2 * ofTarget.reduce((sum, { withoutVu = 0 }) => sum + withoutVu, 0) > countOf("max_vus");
+  const busy = `all VUs were busy (${hasWaited ? "they waited for the target" : "raise maxVUs, unless the target hung"})`;
+  const causes = reasons.map((reason) => (reason === "max_vus" ? busy : "the time ran out (raise maxDuration)"));
+  const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
+  return { count, text: `${share} were dropped, because ${causes.join(" or ")}` };
+}
+
+/** Reports what the plan's limits have dropped in the scenarios that no threshold on `dropped_iterations` selects. */
+export function planLimits(summary: Summary): Reason[] {
+  const { iterations, scenarios } = summary;
+  const selected = ownThresholds(summary)
+    .filter(({ metric }) => baseName(metric) === "dropped_iterations")
+    .map(({ metric }) => /[{,]scenario:([^,}]*)/.exec(metric)?.[1]);
+  if (selected.includes(undefined)) return [];
+  const others = Object.entries(scenarios).filter(([name]) => !selected.includes(name));
+  const { count, text } = droppedByPlan(
+    summary,
+    selected.length === 0 ? [iterations] : others.map(([, one]) => one.iterations),
   );
+  // What the generator has missed is added, unless that is too much by itself and so has a reason of its own.
+  const missed = count + (missedIterations(summary).length > 0 ? 0 : droppedByGenerator(summary) + iterations.lost);
+  if (count === 0 || !isTooMuch(missed, iterations.scheduled, MAX_MISSED_FRACTION)) return [];
+  const limit = iterations.dropped["max_vus"] ? "all VUs were busy" : "maxDuration ran out";
+  const allow = "to allow that, set a threshold on dropped_iterations";
+  return unsent(missed / iterations.scheduled, `${text}; ${allow}`, `, because ${limit}`);
+}
+
+/** Reports requests that were blocked, or that met a closed connection. A threshold on failures may expect those. */
+export function unreachedRequests(summary: Summary): Reason[] {
+  const { failures = [] } = summary;
+  // A redirect that leaves the plan's targets is blocked too, but has a status and is an ordinary failure.
+  const all = failures.filter(({ kind, status }) => (kind === "blocked" && status === 0) || kind === "idle_close");
+  const count = all.reduce((sum, one) => sum + one.count, 0);
+  const total = attemptsOf(summary, count);
+  if (hasThresholdOn(summary, "http_req_failed") || !isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
+  const brief = `${count} of ${total} ${nounOf(summary)}s (${percent(count / total)}) did not reach their destination`;
+  return [{ text: `${brief}; see "${all[0]!.kind}" in the list of errors`, brief }];
+}
+
+function missedIterations(summary: Summary): Reason[] {
+  const { iterations, generator } = summary;
+  const { scheduled, lost } = iterations;
+  const dropped = droppedByGenerator(summary);
   const missed = dropped + lost;
   const isBottleneck =
     generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);

@@ -2,8 +2,9 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { periodsOf } from "../periods.ts";
-import { hasEnded, lacksData, stateText } from "../state.ts";
-import { decidingOf, warningsOf } from "./findings.ts";
+import { lacksData, stateText } from "../state.ts";
+import { warningsOf } from "./findings.ts";
+import { judgementOf } from "./judge.ts";
 
 export interface Outcome {
   readonly text: string;
@@ -18,22 +19,19 @@ export function outcomeOf(summary: Summary): Outcome {
 
 function ownOutcomeOf(summary: Summary): Outcome {
   if (summary.partial) return { text: "partial", tone: "bad" };
-  if (!hasEnded(summary)) {
+  const outcome = judgementOf(summary);
+  if (outcome === undefined) {
     const text = stateText(summary);
     return summary.noQuorum ? { text: `${text}, no quorum`, tone: "bad" } : { text, tone: "" };
   }
-  // If the command imitates another tool, such as Locust, `summary.outcome` follows that tool's rules.
-  if (summary.outcome?.result === "passed") return outcomeOfPass(summary);
-  const deciding = decidingOf(summary);
-  if (deciding !== undefined) return { text: deciding.label!, tone: "bad" };
-  if (summary.outcome === undefined) return outcomeOfPass(summary);
-  return summary.outcome.result === "incomplete" ? { text: "finished", tone: "warn" } : { text: "failed", tone: "bad" };
+  if (outcome.result === "passed") return outcomeOfPass(summary);
+  const label = outcome.findings.find(({ claim }) => claim !== null)?.label ?? outcome.result;
+  return { text: label, tone: outcome.exitCode === 0 ? "warn" : "bad" };
 }
 
-/** A run with exit code 0 is shown in green only if it has no warnings and was judged by thresholds or a baseline. */
+/** A passed run is shown in green only if it has no warnings and was judged by thresholds or a baseline. */
 function outcomeOfPass(summary: Summary): Outcome {
-  const hasData = summary.thresholds.length === 0 || !summary.thresholds.every(lacksData);
-  const isJudged = (summary.verdict !== "none" && hasData) || summary.baseline?.result === "passed";
+  const isJudged = !summary.thresholds.every(lacksData) || summary.baseline?.result === "passed";
   const text = isJudged ? "passed" : "finished";
   const topics = warningsOf(summary).map(({ topic }) => topic);
   if (topics.length === 0 && !periodsOf(summary).some(({ side }) => side === "target"))

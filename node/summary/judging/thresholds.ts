@@ -1,13 +1,14 @@
-// Says which thresholds a run has crossed, which endpoint is most to blame, and whether the generator can be.
+// Says which thresholds were crossed or had no data, which endpoint is most to blame, and whether the generator can be.
 
 import type { Histogram, Step, Summary, ThresholdResult } from "../../core/summary-type.ts";
 import { type Expression, readExpression } from "../../plan/syntax/thresholds.ts";
+import { firstNames } from "../format.ts";
 import { baseName, measuredText } from "../metrics.ts";
 import { shortageAdvice } from "../other-runs.ts";
 import { briefName, endpointText, periodsOf } from "../periods.ts";
-import { isFailing } from "../state.ts";
+import { isFailing, lacksData, ownThresholds } from "../state.ts";
 import { addedMs, inflation, MIN_EXPLAINED_FRACTION } from "./own-delay.ts";
-import type { Reason } from "./reason.ts";
+import type { Reason, Subject } from "./reason.ts";
 
 const REQUEST_DURATION = /^(?:http|grpc)_req_(?:duration|latency)$/;
 const REQUEST_TIME = /^(?:(?:http|grpc)_req_|ws_connecting|sse_time_|llm_time_|call_duration)/;
@@ -17,20 +18,67 @@ const OF_ALL_ENDPOINTS = /^\w+(?:\{expected_response:\s*true\})?$/;
 /** An endpoint is named if it has this part of the requests at fault, and they are this many times as common in it. */
 const MIN_BLAMED_FRACTION = 0.5;
 const TIMES_THE_OTHERS = 2;
+/** The first line names this many thresholds without data. */
+const MAX_NAMES = 2;
 
 export function crossedReasons(summary: Summary): Reason[] {
-  const crossed = summary.thresholds.filter(isFailing);
+  return reasonsOf(ownThresholds(summary).filter(isFailing), "threshold", summary);
+}
+
+export function crossedDefaults(summary: Summary): Reason[] {
+  return reasonsOf(failingDefaults(summary), "default threshold", summary);
+}
+
+function failingDefaults({ thresholds }: Summary): ThresholdResult[] {
+  return thresholds.filter((one) => one.default && !one.ok);
+}
+
+export function defaultHints(summary: Summary): string[] {
+  const crossed = summary.state === "finished" ? failingDefaults(summary) : [];
+  if (crossed.length === 0) return [];
+  const flags = crossed.map(
+    ({ metric }) => `--threshold '${metric}=${metric === "checks" ? "rate>0.95" : "rate<0.05"}'`,
+  );
+  return [`it applies where the test has none; to replace it, set your own, as in ${flags.join(" ")}`];
+}
+
+/** These expressions hold for any value. Tests use them to get a row in the summary, or to accept all failures. */
+const ALWAYS_TRUE = /^(?:[\w().]+>=0|rate<=1)$/;
+
+export function withoutData(summary: Summary): Reason[] {
+  const empty = ownThresholds(summary).filter(
+    (one) => lacksData(one) && one.level !== "warn" && !ALWAYS_TRUE.test(one.expression.replaceAll(" ", "")),
+  );
+  const names = [...new Set(empty.map(({ metric }) => metric))];
+  const brief = `${empty.length === 1 ? "the threshold" : "the thresholds"} on ${firstNames(names.map(briefName), MAX_NAMES)} had no data`;
+  return names.map((name) => ({
+    text: `a threshold on ${name} had no data; check its tags, and that a healthy run reaches what adds to it`,
+    brief,
+  }));
+}
+
+function subjectsOf({ metric }: ThresholdResult): Subject[] {
+  const name = baseName(metric);
+  if (name === "checks") return ["checks"];
+  if (name === "iteration_failed") return ["failures", "checks"];
+  if (/^(?:http_req|call)_failed$/.test(name)) return ["failures"];
+  if (REQUEST_TIME.test(name) || name.endsWith("_duration")) return ["times"];
+  // Nothing says what a count or a metric of the test's own depends on, unless it selects responses by their status.
+  return /[{,](?:status|expected_response):/.test(metric) ? ["failures", "unknown"] : ["times", "unknown"];
+}
+
+function reasonsOf(crossed: readonly ThresholdResult[], noun: string, summary: Summary): Reason[] {
   const textOf = (one: ThresholdResult, shown = (text: string): string => text): string =>
-    `threshold ${shown(one.metric)} ${shown(one.expression)} crossed (${measuredText(one, summary)})`;
+    `${noun} ${shown(one.metric)} ${shown(one.expression)} crossed (${measuredText(one, summary)})`;
   // A zone's selector stays in the name, or the threshold would seem to have failed in every zone.
   const names = new Set(crossed.map(({ metric }) => briefName(/[{,]zone:/.test(metric) ? metric : baseName(metric))));
   const [blamed] = crossed.flatMap((one) => blamedEndpoint(one, summary) ?? []);
   const what =
     crossed.length === 1
       ? textOf(crossed[0]!, briefName)
-      : `${crossed.length} thresholds crossed (${[...names].join(", ")})`;
+      : `${crossed.length} ${noun}s crossed (${[...names].join(", ")})`;
   const brief = blamed === undefined ? what : `${what}, mostly by ${endpointText(blamed, summary)}`;
-  return crossed.map((one) => ({ text: textOf(one), brief }));
+  return crossed.map((one) => ({ text: textOf(one), brief, about: subjectsOf(one) }));
 }
 
 /** Returns the expression of a threshold that a time has exceeded, or null for any other threshold. */

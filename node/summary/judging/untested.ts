@@ -1,21 +1,20 @@
 // Finds the ways in which a run can end without an error, although its test did not happen.
 
-import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { NO_RESPONSE } from "../../metrics/results.ts";
 import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
-import { baseName, nounOf } from "../metrics.ts";
+import { nounOf } from "../metrics.ts";
 import { shortageAdvice } from "../other-runs.ts";
-import { measuredIterations, measuredPoints } from "../warm-up.ts";
-import { failedCalls, failedRequests } from "./causes.ts";
+import { measuredPoints } from "../warm-up.ts";
+import { failedRequests } from "./causes.ts";
 import { attemptsOf } from "./counts.ts";
 import { advised, plain, type Reason } from "./reason.ts";
 
-const DEBUG = "`loadswarm debug` shows one iteration step by step";
+export const DEBUG = "`loadswarm debug` shows one iteration step by step";
 const CHECK_TARGET = "check that the target runs, and that the agents can reach it";
 
-export const NO_REQUEST = "no request was sent";
+const NO_REQUEST = "no request was sent";
 
 /** One brief stall of the machine can mark at most this many points of the time series as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
@@ -23,12 +22,9 @@ const MAX_STALLED_POINTS = 2;
 /** With a higher share of requests without an answer, the figures describe only the lucky ones. */
 const MAX_UNANSWERED_FRACTION = 0.5;
 
-/**
- * Returns why a run has not tested its target as planned. As in k6, Locust and Artillery, the exit code then stays 0,
- * unless the command finds that the swarm is the cause (cli/follow/differences.ts). The verdict is not a pass.
- */
+/** Returns why a run has not tested its target as planned, although nothing in it has gone wrong by k6's rules. */
 export function untested(summary: Summary): Reason[] {
-  const { requests, errors, iterations, failedIterations, state } = summary;
+  const { requests, errors, iterations, state } = summary;
   const sent = requests.total + requests.unanswered;
   const unreached = unreachedCount(summary);
   const ended = errors.reduce((sum, { count }) => sum + count, 0);
@@ -37,9 +33,6 @@ export function untested(summary: Summary): Reason[] {
   const isNothingSent = ended >= requests.total && !hasBytes;
   const isAllFailed = requests.failed === requests.total && (unreached >= requests.total || isNothingSent);
   if (isAllFailed && requests.failed > 0) return failedRequests(summary);
-  const thrown = failedIterations?.exception ?? 0;
-  if (thrown > 0 && thrown >= measuredIterations(summary))
-    return advised("every iteration ended with an exception", DEBUG);
   if (state === "finished" && wereVusSlowed(summary))
     return advised(
       "the generator was overloaded, so its VUs sent less than they should",
@@ -69,18 +62,6 @@ function unreachedCount({ errors }: Summary): number {
   return errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
 }
 
-/**
- * Returns the failures that the user has not said to expect, as a threshold on failures does for the requests that it
- * selects. A summary before 0.9 does not say which those are, so there any such threshold stands for all.
- */
-function unjudgedOf(summary: Summary): NonNullable<Summary["unjudged"]> {
-  const hasLimit = summary.thresholds.some(
-    ({ metric, level }) => level !== "warn" && /^(?:http_req|call)_failed$/.test(baseName(metric)),
-  );
-  if (hasLimit) return summary.unjudged ?? { failed: 0, withoutResponse: 0 };
-  return { failed: summary.requests.failed, withoutResponse: unreachedCount(summary) };
-}
-
 export function mostlyUnanswered(summary: Summary): Reason[] {
   const { requests, steps, state } = summary;
   if (state !== "finished" || requests.total === 0 || untested(summary).length > 0) return [];
@@ -88,31 +69,9 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
   const isHttp = Object.values(steps).every(
     ({ protocol = "http" }) => protocol === "http" || protocol === CALL_PROTOCOL,
   );
-  const count = (isHttp ? requests.unanswered : 0) + unjudgedOf(summary).withoutResponse;
+  const count = (isHttp ? requests.unanswered : 0) + (summary.unjudged?.withoutResponse ?? unreachedCount(summary));
   const all = attemptsOf(summary, count);
   return count > MAX_UNANSWERED_FRACTION * all
     ? advised(`${count} of ${counted(all, nounOf(summary))} got no answer`, CHECK_TARGET)
     : [];
-}
-
-/** A check that never fails shows that the test expects these responses, as a test of an error page does. */
-export function allFailed(summary: Summary): Reason[] {
-  const { requests, checks } = summary;
-  const isExpected = Object.values(checks).some(({ passes, fails }) => passes > 0 && fails === 0);
-  if (isExpected) return [];
-  if (requests.failed >= requests.total && unjudgedOf(summary).failed > 0) return failedRequests(summary);
-  const ofCalls = summary.metrics["call_failed"];
-  const isJudged = summary.thresholds.some(({ metric }) => baseName(metric) === "call_failed");
-  return requests.failed === 0 && ofCalls?.type === "rate" && ofCalls.fails === 0 && !isJudged
-    ? failedCalls(summary)
-    : [];
-}
-
-export function throwingScenarios(summary: Summary): Reason[] {
-  const all = Object.entries(summary.scenarios);
-  const names = all.filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed));
-  // If all of them throw, `untested` says so.
-  if (names.length === all.length && untested(summary).length > 0) return [];
-  const texts = summary.throwingFlows ?? names.map(([name]) => `the scenario ${name}`);
-  return texts.flatMap((text) => advised(`every iteration of ${printable(text)} ended with an exception`, DEBUG));
 }

@@ -1,4 +1,4 @@
-// Finds what a reader must know before trusting a summary. rules.ts gives each of these warnings its topic.
+// Finds what a reader must know before trusting a summary. The rules give each of these warnings its topic.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
@@ -11,18 +11,16 @@ import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
 import { shortageAdvice } from "../other-runs.ts";
-import { periodsOf } from "../periods.ts";
 import { briefName } from "../periods.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
-import { attemptsOf } from "./counts.ts";
+import { attemptsOf, countOfKinds, uncountedOf } from "./counts.ts";
 import { isHeldUpByTarget } from "./happened.ts";
-import { MAX_MISSED_FRACTION, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+import { droppedByPlan, MAX_MISSED_FRACTION } from "./missing-load.ts";
+import { advised, type Reason } from "./reason.ts";
 
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
-/** These errors are not the target's failures. */
-const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"]);
 
 export function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
   const attempts = summary[phase]?.attempts ?? 0;
@@ -41,13 +39,13 @@ export function failedRenewals({ renewals }: Summary): string[] {
   return [`${part}; the last error${agent ? `, on agent ${briefName(agent)}` : ""}: ${onOneLine(error)}`];
 }
 
-export function scenariosNotStarted(summary: Summary): string[] {
-  if (summary.state !== "finished") return [];
-  return Object.entries(summary.scenarios).flatMap(([name, { waitsFor }]) =>
+export function scenariosNotStarted({ scenarios }: Summary): Reason[] {
+  return Object.entries(scenarios).flatMap(([name, { waitsFor }]) =>
     waitsFor
-      ? [
-          `${name} never started, because the agents did not agree that ${waitsFor.join(" and ")} had ended; check for lost agents, and run the test again`,
-        ]
+      ? advised(
+          `${name} never started, because the agents did not agree that ${waitsFor.join(" and ")} had ended`,
+          "check for lost agents, and run the test again",
+        )
       : [],
   );
 }
@@ -99,14 +97,6 @@ export function unmeasuredSelectors(summary: Summary): string[] {
   );
 }
 
-export function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): string[] {
-  if (withoutTokens === undefined) return [];
-  return [
-    `LLM tokens and errors within streams are missing for ${withoutTokens} of ${counted(reported, "agent")}; ` +
-      "upgrade those that `loadswarm status` marks as outdated",
-  ];
-}
-
 export function streamsWithoutUsage(summary: Summary): string[] {
   const streams = summary.metrics["llm_streams_without_usage"];
   if (streams?.type !== "counter" || streams.count === 0) return [];
@@ -126,7 +116,7 @@ export function unmeasuredTokens(summary: Summary): string[] {
   ];
 }
 
-export function sharedPackages({ packages }: Summary): string[] {
+export function sharedPackages({ packages }: Summary): Reason[] {
   return Array.from(
     Map.groupBy(packages?.shared ?? [], ({ reason }) => reason),
     ([reason, all]) => {
@@ -134,10 +124,11 @@ export function sharedPackages({ packages }: Summary): string[] {
         reason === "memory"
           ? ["a copy for each VU would not fit the agents' memory", "use more agents or more memory, or"]
           : ["a second copy cannot be loaded in one thread", "keep each login in a client of its own, and"];
-      return (
+      const brief = `VUs shared ${briefName(all.map(({ name }) => name).join(", "))}`;
+      const text =
         `VUs shared ${all.map(({ name }) => name).join(", ")}, because ${why}, so one VU may have used another's login; ` +
-        `${advice} accept this with "loadswarm": {"shared": [...]} in package.json`
-      );
+        `${advice} accept this with "loadswarm": {"shared": [...]} in package.json`;
+      return { text, brief: `${brief}, so one may have used another's login` };
     },
   );
 }
@@ -272,19 +263,9 @@ export function aborted({ abort, teardown }: Summary): string[] {
     .map((reason) => withoutPrefix(reason) || "the script called test.abort()");
 }
 
-export function planLimits(summary: Summary): string[] {
-  const { dropped, scheduled } = summary.iterations;
-  const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => (dropped[reason] ?? 0) > 0);
-  const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
-  if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
-  const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
-  const ofTarget = periodsOf(summary).filter(({ side }) => side === "target");
-  const hasWaited = 2 * ofTarget.reduce((sum, { withoutVu = 0 }) => sum + withoutVu, 0) > (dropped["max_vus"] ?? 0);
-  const busy = `all VUs were busy (${hasWaited ? "they waited for the target" : "raise maxVUs, unless the target hung"})`;
-  const causes = reasons.map((reason) => (reason === "max_vus" ? busy : "the time ran out (raise maxDuration)"));
-  return [
-    `${share} were dropped, because ${causes.join(" or ")}; a threshold on dropped_iterations can fail such a run`,
-  ];
+export function allowedDrops(summary: Summary): string[] {
+  const { count, text } = droppedByPlan(summary, [summary.iterations]);
+  return isTooMuch(count, summary.iterations.scheduled, MAX_MISSED_FRACTION) ? [text] : [];
 }
 
 export function tooFewVus(summary: Summary): string[] {
@@ -315,10 +296,6 @@ export function unsentRequests(summary: Summary): string[] {
   ];
 }
 
-function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => boolean): number {
-  return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
-}
-
 export function repeatedRequests(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "repeated");
   if (count === 0) return [];
@@ -327,15 +304,17 @@ export function repeatedRequests(summary: Summary): string[] {
   ];
 }
 
-/** As in k6, `http_req_failed` leaves out a script's event streams, WebSockets and requests without a callback. */
 export function uncountedFailures(summary: Summary): string[] {
-  if (!followsK6(summary) || summary.requests.failed > 0) return [];
-  const isError = (kind: string): boolean => summary.errors.some((error) => error.kind === kind);
-  const count = countOfKinds(summary, (kind) => kind === "status" || (isError(kind) && !UNFAILED_KINDS.has(kind)));
-  if (count === 0) return [];
+  const count = uncountedOf(summary);
+  if (count <= 0) return [];
   return [
-    `streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6; to fail the run on them, add a check and a threshold on checks`,
+    `gRPC calls, streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6; to set their limit, add a check and a threshold on checks`,
   ];
+}
+
+export function ownExitCode({ exitCodeOfTest: exitCode }: Summary): Reason[] {
+  const text = `the test set the exit code ${exitCode}`;
+  return exitCode === undefined ? [] : [{ text, brief: text, exitCode }];
 }
 
 export function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {

@@ -1,5 +1,5 @@
 // Renders a summary as JUnit XML for CI systems, with one test case per threshold, check and cause of failure. A case
-// fails exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
+// fails exactly when the run has not passed, or has not ended yet.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { changeText } from "../change-view.ts";
@@ -7,10 +7,12 @@ import { causeOf, onOneLine, sampleOf, timesText } from "../failures.ts";
 import { type Warning, warningsOf, warningText } from "../judging/findings.ts";
 import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor, explained, hintFor } from "../judging/hints.ts";
+import { judgementOf } from "../judging/judge.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
+import { CLAIMS } from "../judging/rule.ts";
 import { escaped } from "../markup.ts";
 import { measuredText, phasesOf } from "../metrics.ts";
-import { hasEnded, isFailing, lacksData } from "../state.ts";
+import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 import { vuTimeText } from "./text.ts";
 
@@ -30,6 +32,7 @@ export function junit(summary: Summary): string {
     rateCase(summary, warnings),
     ...scriptCases(summary, warnings),
     ...baselineCases(summary),
+    ...claimCases(summary),
   ];
   const checks = [...checkCases(summary), ...captureCases(summary)];
   const failures = failureCases(summary);
@@ -49,7 +52,7 @@ function thresholdCases(summary: Summary): Case[] {
   return summary.thresholds.map((result) => {
     const { metric, expression, ok } = result;
     const actual = `actual value ${measuredText(result, summary)}`;
-    const name = `${metric}: ${expression}${result.level === "warn" ? " (warn)" : ""}`;
+    const name = `${metric}: ${expression}${kindText(result)}`;
     // JUnit has no warnings, and CI systems show a skipped case with its message without failing the build.
     if (!ok && !isFailing(result)) return { name, failure: null, skipped: `warning: ${actual}` };
     if (lacksData(result)) return { name, failure: null, skipped: "the threshold had no data" };
@@ -63,7 +66,8 @@ function endCase(summary: Summary, warnings: readonly Warning[]): Case {
   if (summary.partial) return { name, failure: textOf(warnings, "partial") };
   if (!hasEnded(summary)) return { name, failure: `it is still ${summary.state}` };
   const why = summary.abort === undefined ? "" : `; ${textOf(warnings, "not started", "setup failed", "aborted")}`;
-  return { name, failure: summary.state === "finished" ? null : `it was ${summary.state}${why}` };
+  const isPlanned = summary.state === "finished" || summary.outcome?.result === "passed";
+  return { name, failure: isPlanned ? null : `it was ${summary.state}${why}` };
 }
 
 /** Returns the cases of setup, of teardown and of `exec.test.fail()`, for a run that has them. */
@@ -74,6 +78,32 @@ function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
   });
   const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };
   return summary.markedFailed === undefined ? phases : [...phases, marked];
+}
+
+/** The findings of these topics fail one of the other cases. */
+const WITH_OWN_CASE = new Set([
+  "threshold",
+  "default threshold",
+  "baseline",
+  "rate not met",
+  "partial",
+  "stopped",
+  "stopped at a ceiling",
+  "not started",
+  "setup failed",
+  "teardown failed",
+  "aborted",
+  "marked as failed",
+]);
+
+/** Returns a failed case for each claim that any other finding denies. */
+function claimCases(summary: Summary): Case[] {
+  const all = (judgementOf(summary)?.findings ?? []).filter(({ claim }) => claim !== null);
+  const denying = all.filter(({ reason, topic }, i) => (reason ?? i === 0) && !WITH_OWN_CASE.has(topic));
+  return Array.from(
+    Map.groupBy(denying, ({ claim }) => CLAIMS[claim!]),
+    ([name, found]) => ({ name, failure: found.map(({ text }) => text).join("; ") }),
+  );
 }
 
 function baselineCases({ baseline }: Summary): Case[] {
@@ -88,7 +118,7 @@ function baselineCases({ baseline }: Summary): Case[] {
 function rateCase(summary: Summary, warnings: readonly Warning[]): Case {
   const name = "the generator met the rate";
   const reasons = warnings.filter(({ topic }) => topic === "rate not met").map(({ text }) => text);
-  if (reasons.length > 0) return { name, failure: reasons.join("; ") };
+  if (reasons.length > 0 && summary.outcome?.result !== "passed") return { name, failure: reasons.join("; ") };
   if (summary.state !== "finished" || summary.partial)
     return { name, failure: null, skipped: "the run did not finish" };
   return { name, failure: null, skipped: textOf(warnings, "load changed", "limited by the plan", "not sent") };
@@ -112,7 +142,7 @@ function checkCases(summary: Summary): Case[] {
   });
 }
 
-/** A failed capture does not change the exit code, so it is reported as skipped. */
+/** A failed capture fails the run only through what follows from it, so it is reported as skipped. */
 function captureCases({ failedCaptures = {} }: Summary): Case[] {
   return Object.entries(failedCaptures).map(([name, count]) => ({
     name: `capture ${name}`,

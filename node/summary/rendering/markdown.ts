@@ -24,7 +24,7 @@ import {
   trendValue,
 } from "../metrics.ts";
 import { byGravity, rowName, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
-import { hasEnded, isFailing, lacksData } from "../state.ts";
+import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { subjectOf } from "./subject.ts";
@@ -158,7 +158,7 @@ function thresholds(summary: Summary): string[] {
   return section("Thresholds", ["", "metric", "must be", "is"], 3, selection, (result) => [
     lacksData(result) ? "❔" : result.ok ? held : isFailing(result) ? "❌" : "⚠️",
     code(result.metric),
-    `${code(result.expression)}${result.level === "warn" ? " (warn)" : ""}`,
+    code(result.expression) + kindText(result),
     measuredText(result, summary),
   ]);
 }

@@ -25,7 +25,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
-import { hasEnded, isFailing, lacksData } from "../state.ts";
+import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { heading, number } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
@@ -118,7 +118,7 @@ function thresholds(summary: Summary): Markup[] {
   const rows = byGravity(summary.thresholds).map((result) => {
     const ofOk = lacksData(result) ? badge("no data", "") : isFinal ? badge("passed", "good") : badge("met so far", "");
     const state = result.ok ? ofOk : isFailing(result) ? badge("failed", "bad") : badge("warning", "warn");
-    return [result.metric, result.expression, measuredText(result, summary), state];
+    return [result.metric, result.expression + kindText(result), measuredText(result, summary), state];
   });
   return table("Thresholds", ["metric", "must be", "is", "result"], rows);
 }

@@ -14,7 +14,6 @@ const MAX_NAMED = 4;
 export function subjectOf(summary: Summary): [label: string, entries: string[]][] {
   const { targets = [], startedAt, durationSeconds } = summary;
   const scenarios = Object.entries(summary.scenarios);
-  // Summaries of earlier releases do not describe the load.
   const loads = scenarios.map(
     ([name, one]) => (scenarios.length > 1 ? `${name}: ` : "") + (one.load ?? one.executor) + timingText(one, summary),
   );

@@ -20,7 +20,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
-import { hasEnded, isFailing, lacksData } from "../state.ts";
+import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
@@ -35,7 +35,9 @@ export function markedThresholds(
   const held = hasEnded(summary) && !summary.partial ? style.good("✓") : "?";
   // Every failed threshold is shown, because each is a reason for the exit code.
   const limit = 2 * style.limit + summary.thresholds.filter(({ ok }) => !ok).length;
-  const { shown, leftOut } = select(byGravity(summary.thresholds), limit);
+  // The first line says that the default thresholds have held.
+  const listed = summary.thresholds.filter((one) => !(one.default && one.ok));
+  const { shown, leftOut } = select(byGravity(listed), limit);
   const marked = shown.map((result) => {
     const { ok, metric, expression } = result;
     const actual = `${aggregatorOf(expression)}=${measuredText(result, summary)}`;
@@ -43,7 +45,7 @@ export function markedThresholds(
     return {
       mark,
       metric,
-      text: `'${expression}' ${style.faint(result.level === "warn" ? `${actual} (warn)` : actual)}`,
+      text: `'${expression}' ${style.faint(actual + kindText(result))}`,
     };
   });
   return { shown: marked, leftOut };

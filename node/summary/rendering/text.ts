@@ -9,12 +9,11 @@ import { packed, UNWRAPPED, wrapped } from "../columns.ts";
 import { movedLines } from "../comparing/moved.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "../format.ts";
-import { warningsOf, warningText } from "../judging/findings.ts";
+import { findingsOf, warningsOf, warningText } from "../judging/findings.ts";
 import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { generatorText, timingText } from "../judging/own-delay.ts";
-import { crossedReasons } from "../judging/thresholds.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import { absentHeader } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
@@ -71,7 +70,8 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
     .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
   // List only the reasons that the verdict, the thresholds and the warnings do not already show.
   const said = [verdict, ...warnings].join("\n");
-  const crossed = new Set(crossedReasons(untrusted).map(({ text }) => printable(text)));
+  const ofThresholds = findingsOf(untrusted).filter(({ topic }) => topic.endsWith("threshold"));
+  const crossed = new Set(ofThresholds.map(({ text }) => printable(text)));
   const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
   const listed = select(unsaid, style.limit);
   const sections = [
@@ -96,8 +96,11 @@ export function reasonsText(summary: Summary): string {
   const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
   const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
   const happened = periodWarnings(summary).map(warningText);
+  const hints = warningsOf(summary).filter(({ topic }) => topic === "default threshold");
   const all =
-    word === "PASSED" ? unsent.map(warningText) : [...reasons.map((text) => `${start}: ${text}`), ...happened];
+    word === "PASSED"
+      ? unsent.map(warningText)
+      : [...reasons.map((text) => `${start}: ${text}`), ...hints.map(warningText), ...happened];
   const style = styleOf(false, false, false);
   const listed = select(all, style.limit);
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
@@ -230,8 +233,8 @@ function agentsText(summary: Summary, style: Style, label: string): string {
 }
 
 function thresholds(summary: Summary, style: Style): string[] {
-  if (summary.thresholds.length === 0) return [];
   const selection = markedThresholds(summary, style);
+  if (selection.shown.length === 0) return [];
   const lines = [...Map.groupBy(selection.shown, ({ metric }) => metric)].flatMap(([metric, results]) => [
     "",
     `    ${style.name(metric)}`,

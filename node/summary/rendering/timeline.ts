@@ -77,7 +77,7 @@ function changeMarks({ changes = [] }: Summary): Mark[] {
   return withOneText(marks);
 }
 
-/** A lost agent needs a mark only if the timeline has no period for it, as in the summaries of early releases. */
+/** A lost agent needs a mark only if the timeline has no period for it. */
 function memberMarks(summary: Summary): Mark[] {
   const isShaded = periodsOf(summary).some(({ kind }) => kind === "agent_lost");
   const kinds = [
@@ -110,23 +110,6 @@ function periodBands(summary: Summary): (Band & Mark)[] {
   });
 }
 
-const GENERATOR_BANDS = {
-  bottleneck: { text: "the load generator was the limit", colour: "red" },
-  strained: { text: "the load generator was close to its limit", colour: "amber" },
-} as const;
-
-/** Shades what a summary before 0.10 has stored about its generator. Requests that wait fill it, so outages are left out. */
-function generatorBands(points: readonly SeriesPoint[], endsS: readonly number[], outages: readonly Band[]): Band[] {
-  const bands: Band[] = [];
-  for (const [i, { t, generator = "ok" }] of points.entries()) {
-    if (generator === "ok" || outages.some(({ fromS, toS }) => endsS[i]! > fromS && t < toS)) continue;
-    const kind = GENERATOR_BANDS[generator];
-    const continues = bands.at(-1)?.colour === kind.colour && bands.at(-1)!.toS >= t;
-    bands.push({ ...kind, fromS: continues ? bands.pop()!.fromS : t, toS: endsS[i]! });
-  }
-  return bands;
-}
-
 /** The band is grey, because the areas below the lines are blue and green. */
 function warmUpBands({ warmUp }: Summary): Band[] {
   const text = "the warm-up, which the results leave out";
@@ -146,11 +129,10 @@ export function timelineOf(summary: Summary): ChartProps[] {
   if (points.length === 0) return [];
   const atS = endsOf(summary, points);
   const periods = periodBands(summary);
-  const stored = summary.timeline === undefined ? generatorBands(points, atS, periods) : [];
   const axis = {
     atS,
     marks: [...periods, ...changeMarks(summary), ...memberMarks(summary)].sort((a, b) => a.atS - b.atS),
-    bands: [...warmUpBands(summary), ...periods, ...stored],
+    bands: [...warmUpBands(summary), ...periods],
   };
   return chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis }));
 }
@@ -166,11 +148,6 @@ function windowOf({ requests, iterations, durationSeconds }: Summary, points: re
 
 function valuesOf(points: readonly SeriesPoint[], field: Field, window: number): number[] {
   const values = points.map((point) => point[field] ?? 0);
-  // Before 0.9, a point counted only the agents that started an iteration, so with none due they are as many as before.
-  if (field === "agents") {
-    for (const [i, { started, target, lostVUs }] of points.entries())
-      if (i > 0 && started === 0 && target < 1 && lostVUs === undefined) values[i] ||= values[i - 1]!;
-  }
   if (!["requests", "failed", "started", "target"].includes(field)) return values;
   return values.map((_, i) => mean(values.slice(Math.max(0, i + 1 - window), Math.max(window, i + 1))));
 }

@@ -16,7 +16,6 @@ export const k6: Tool = {
     countsAsK6: true,
     mayExportRenew: true,
     hasRatesOfWholeRun: true,
-    mayLackVariables: true,
     tagsTrafficByIteration: true,
   },
   cost: {

@@ -13,7 +13,7 @@ import type { LocustPlan } from "./plan/types.ts";
 /** Multiplying a histogram bucket's upper bound by this gives the middle of the bucket. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
-export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {
+export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summary, "locust" | "exitCodeOfTest"> {
   if (plan.locust === undefined) return {};
   const readings = wholeReadings();
   const entries = groups(readings.requests.all, ["name", "method"]).map(([[name, method], series]) => {
@@ -38,7 +38,12 @@ export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summ
     ...(failing?.type === "gauge" && { exitCode: failing.max }),
     ...(readings.read(`${INTERNAL_PREFIX}locust_unhandled`) !== null && { hasUnhandled: true }),
   };
-  return { locust: { entries: entries.filter(({ requests }) => requests > 0), errors, exceptions, ...ending } };
+  // A shell sees only the lowest byte of an exit code.
+  const exitCodeOfTest = (ending.exitCode ?? 0) & 0xff;
+  return {
+    locust: { entries: entries.filter(({ requests }) => requests > 0), errors, exceptions, ...ending },
+    ...(exitCodeOfTest !== 0 && { exitCodeOfTest }),
+  };
 }
 
 /** Groups series by the values of some tags, in the order of those values. */

@@ -6,7 +6,7 @@ import { History } from "../../../node/agent/history/history.ts";
 import { checkJudgement, Judgements } from "../../../node/agent/history/judgements.ts";
 import { Store } from "../../../node/agent/history/store.ts";
 import { entryOf } from "../../../node/agent/history/stored-run.ts";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import "../../../node/tools/table.ts";
 import { NOW, plan, runOf } from "../../core/support.ts";
 import { fullSummary } from "../../summary/summaries.ts";
@@ -18,7 +18,7 @@ const log = { warn() {} };
 const summaryOf = (reported, coverage = 1) =>
   fullSummary({ run: "r", agents: { planned: 4, reported, lost: 0, coverage } });
 const WHOLE = summaryOf(4);
-const { outcome } = withOutcome(WHOLE, 99);
+const { outcome } = withOutcome(WHOLE);
 
 /** Returns the settings of a history directory that holds these copies of the run. */
 async function diskWith(...copies) {
@@ -61,13 +61,13 @@ test("a later judgement adds to the earlier one on every agent, also on a newcom
   const join = swarmOf(t);
   const [a, b] = [await join(), await join()];
   await a.judge({ record, summary: WHOLE }, { outcome });
-  await b.judge({ record, summary: await b.settle(record, WHOLE) }, { accepted: true });
+  await b.judge({ record, ...(await b.settle(record, WHOLE)) }, { accepted: true });
   for (const agent of [a, b, await join()])
-    assert.deepEqual(await agent.settle(record, WHOLE), { ...WHOLE, outcome, accepted: true });
+    assert.deepEqual(await agent.settle(record, WHOLE), { summary: WHOLE, judgement: { outcome, accepted: true } });
   const [listed] = await (await join()).list([{ run: "r", state: "finished" }], 10);
   assert.equal(listed.outcome.text, "failed, accepted");
   const later = { ...record, spec: { ...record.spec, publishedAtMs: NOW + 1 } };
-  assert.deepEqual(await a.settle(later, WHOLE), WHOLE, "a later run with the same id is not judged");
+  assert.deepEqual((await a.settle(later, WHOLE)).judgement, undefined, "a later run with the same id is not judged");
 });
 
 test("the latest judgement wins in any order, and is passed only to those that lack it", async () => {
@@ -93,12 +93,18 @@ test("a judgement from an agent without a disk outlasts a restart of all agents"
   await judge.judge(await judge.read("r"), { accepted: true });
   const rejoin = swarmOf(t);
   await rejoin(disk);
-  assert.deepEqual(await (await rejoin()).settle(record, WHOLE), { ...WHOLE, outcome, accepted: true });
+  assert.deepEqual(await (await rejoin()).settle(record, WHOLE), {
+    summary: WHOLE,
+    judgement: { outcome, accepted: true },
+  });
 });
 
 test("a run that has not ended cannot be judged, and one that was stopped cannot be accepted", () => {
-  assert.throws(() => checkJudgement({ ...WHOLE, state: "running" }, { outcome }), /has not ended/);
-  assert.throws(() => checkJudgement({ ...WHOLE, state: "stopped" }, { accepted: true }), /cannot be a baseline/);
+  assert.throws(() => checkJudgement({ summary: { ...WHOLE, state: "running" } }, { outcome }), /has not ended/);
+  assert.throws(
+    () => checkJudgement({ summary: { ...WHOLE, state: "stopped" } }, { accepted: true }),
+    /cannot be a baseline/,
+  );
 });
 
 test("an agent gives the most complete of its own summary and the stored ones", async (t) => {
@@ -111,7 +117,8 @@ test("an agent gives the most complete of its own summary and the stored ones", 
     ["it has more than is stored", [summaryOf(5, 0.5)], 5],
   ]) {
     const agent = await join();
-    for (const summary of gathered) assert.equal((await agent.settle(record, summary)).agents.reported, reported, name);
+    for (const summary of gathered)
+      assert.equal((await agent.settle(record, summary)).summary.agents.reported, reported, name);
   }
 });
 

@@ -26,10 +26,11 @@ const threshold = (ok, more) => ({
   thresholds: [{ metric: "http_req_duration", expression: "p(95)<9", ok, value: 20, ...more }],
 });
 
-it("fails a step from 1 % of failed requests on, unless thresholds judge it", () => {
+it("fails a step from 1 % of failed requests on, unless a threshold on failures judges it", () => {
   const limits = [
     { failed: 9 },
     { failed: 10 },
+    { failed: 500, ...threshold(true, { metric: "http_req_failed" }) },
     { failed: 500, ...threshold(true) },
     threshold(false),
     threshold(false, { level: "warn" }),
@@ -37,7 +38,7 @@ it("fails a step from 1 % of failed requests on, unless thresholds judge it", ()
   ];
   assert.deepEqual(
     limits.map((each) => step(1000, each).limitedBy),
-    [undefined, "target", undefined, "target", undefined, "target"],
+    [undefined, "target", undefined, "target", "target", undefined, "target"],
   );
 });
 

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { swarmSource } from "../../../node/cli/follow/swarm-source.ts";
 import { Kubectl } from "../../../node/client/kubernetes/kubectl.ts";
 import { podDirectory } from "../../../node/client/kubernetes/pod-directory.ts";
+import { fullSummary } from "../../summary/summaries.ts";
 import { FakeIo } from "../fake-io.ts";
 
 function pod(name, reason, agoSeconds, ready = "True") {
@@ -35,7 +36,7 @@ it("names a pod that was killed during the run once, and none that ended earlier
     io,
   );
   await directory.list();
-  const summary = { schema: "loadswarm.summary/1", state: "finished", durationSeconds: 600, agents: { lost: 1 } };
+  const summary = fullSummary({ durationSeconds: 600 });
   const source = swarmSource(
     { call: async () => summary, warnOfKills: (sinceMs) => directory.warnOfKills(sinceMs) },
     "r",

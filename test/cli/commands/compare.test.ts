@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -164,7 +164,11 @@ test("compare admits the runs that --baseline admits, and exits as that run woul
     [[run(), { ...run({ level: 5 }), state: "stopped" }, run({ level: 5 })], 99, /^FAILED: .*worse/m],
     [[run(), { ...run(), state: "stopped" }], 105, /^INCOMPLETE: the run was stopped/m],
     [[run(), { ...run(), ...crossed }], 99, /^FAILED: threshold checks/m],
-    [[run(), withOutcome(run(), 1, ["Locust has failed it"])], 1, /^FAILED: Locust has failed it/m],
+    [
+      [run(), withOutcome(run(), { unmet: [{ text: "Locust has failed it", exitCode: 1 }] })],
+      1,
+      /^FAILED: Locust has failed it/m,
+    ],
     [[run(), { ...run(), state: "running" }], 112, /not final yet/],
   ]) {
     const result = await runCli(["compare", ...runs.map(saved), "--max-worse", "20"]);
@@ -179,9 +183,9 @@ test("a stored outcome counts only as far as the run's own tool has decided it, 
   const baseline = { result: "incomplete", runs: [], worse: [], notes: ["there is no earlier run to compare with"] };
   for (const [last, code, reasons] of [
     [withOutcome({ ...run(), ...crossed }), 99, 1],
-    [withOutcome({ ...run(), ...crossed }, 1, ["ensure failed"]), 1, 2],
+    [withOutcome({ ...run(), ...crossed }, { unmet: [{ text: "ensure failed", exitCode: 1 }] }), 99, 2],
     [withOutcome({ ...run(), baseline }), 0, 0],
-    [withOutcome({ ...run(), baseline }, 1, ["Locust's exit code is 1"]), 1, 1],
+    [withOutcome({ ...run(), baseline }, { unmet: [{ text: "Locust's exit code is 1", exitCode: 1 }] }), 1, 1],
   ]) {
     const { out } = await runCli(["compare", saved(run()), saved(last), "--max-worse", "20", "--json"]);
     const { outcome } = JSON.parse(out);

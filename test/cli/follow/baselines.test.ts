@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { LocalRuns } from "../../../node/cli/follow/local-runs.ts";
 import { loadIdOf } from "../../../node/plan/schedule/load-text.ts";
 import { judgeByLast } from "../../../node/summary/comparing/last-runs.ts";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { FakeAgent } from "../fake-agent.ts";
@@ -82,7 +82,7 @@ test("a baseline that cannot be used is refused before the plan is published", a
   assert.ok(agent.received.every(({ method }) => method === "GET"));
 });
 
-test("a first run with --baseline last passes and says that it had none", async (t) => {
+test("a first run of a gate is incomplete, and is kept as the baseline", async (t) => {
   const server = createServer((_request, response) => response.end());
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close());
@@ -92,8 +92,8 @@ test("a first run with --baseline last passes and says that it had none", async 
     ["run", url, "-n", "2", "-c", "1", "--workers", "1", "--baseline", "last", "--max-worse", "10", "--json", "-"],
     io,
   );
-  assert.equal(code, 0, err);
-  assert.match(err, /^PASSED: there was no baseline/m);
+  assert.equal(code, 111, err);
+  assert.match(err, /^INCOMPLETE: there was no baseline/m);
   const summary = JSON.parse(out);
   assert.deepEqual(
     new LocalRuns(io).read(summary.plan).map(({ run }) => run),

@@ -14,7 +14,7 @@ import { Misses } from "../../../node/engine/recording/misses.ts";
 import { seriesKey } from "../../../node/engine/session/keys.ts";
 import { LEFT_BEHIND } from "../../../node/loader/options/environment.ts";
 import { packed, unpacked } from "../../../node/plan/own-files.ts";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { lenientExitCode, withOutcome } from "../../../node/summary/judging/judge.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { Random } from "../../support/random.ts";
 
@@ -59,21 +59,17 @@ it("what this machine lacks too, and a folder of which the agents have all, chan
   assert.equal(outcomeOf(missed(["prompts/*.md"])).exitCode, 111);
 });
 
-it("a variable of the shell gives 111, and a k6 script only if it has tested nothing", () => {
-  const unset = { unsetVariables: ["TENANT"] };
-  assert.match(outcomeOf(unset).reasons[0], /--include-env TENANT$/);
-  const codes = [{ total: 5 }, { total: 0 }].map(
-    (sent) => outcomeOf({ ...unset, mayLackVariables: true }, sent).exitCode,
-  );
-  assert.deepEqual(codes, [0, 111]);
+it("a variable of the shell gives 111", () => {
+  const { exitCode, reasons } = outcomeOf({ unsetVariables: ["TENANT"] });
+  assert.equal(exitCode, 111);
+  assert.match(reasons[0], /--include-env TENANT$/);
 });
 
 it("a target that the agents never reached is the swarm's fault only if this machine reaches it", async () => {
   const server = createServer((socket) => socket.destroy());
   await once(server.listen(0, "127.0.0.1"), "listening");
   const more = { targets: [`http://127.0.0.1:${server.address().port}`], errors: [{ kind: "refused", count: 5 }] };
-  const codeOf = async () =>
-    withOutcome(await withCausesInSwarm(ended(more, { total: 5, failed: 5 }))).outcome.exitCode;
+  const codeOf = async () => lenientExitCode(await withCausesInSwarm(ended(more, { total: 5, failed: 5 })));
   assert.equal(await codeOf(), 111);
   await once(server.close(), "close");
   assert.equal(await codeOf(), 0);
@@ -123,18 +119,17 @@ it("packed files come out as they went in, or not at all", () => {
     assert.throws(() => unpacked(packed([[name, Buffer.of()]]), 5));
 });
 
-it("a variable stops a run only on a swarm, and only if the test's own code has read it", () => {
+it("a variable stops a run only if the test's own code has read it", () => {
   const env = { CI: "true", HOME: "/h" };
-  const judged = (more, isLocal) => {
+  const judged = (more) => {
     let stops = 0;
     const active = { ...ended(more), state: "running" };
-    const differences = new Differences({ source: "test", isLocal }, env);
+    const differences = new Differences({ source: "test" }, env);
     const { unsentVariables } = differences.watch(active, { stop: async () => stops++ });
     return [stops, withOutcome(differences.addTo(ended(more), true)).outcome.exitCode, unsentVariables];
   };
-  assert.deepEqual(judged({ unsetVariables: ["CI"] }, false), [1, 111, ["CI"]]);
-  assert.deepEqual(judged({ unsetVariables: ["CI"] }, true), [0, 0, ["CI"]]);
-  assert.deepEqual(judged({ unsetLibraryVariables: ["CI", "HOME", "DEBUG"] }, false), [0, 0, ["CI"]]);
+  assert.deepEqual(judged({ unsetVariables: ["CI"] }), [1, 111, ["CI"]]);
+  assert.deepEqual(judged({ unsetLibraryVariables: ["CI", "HOME", "DEBUG"] }), [0, 0, ["CI"]]);
 });
 
 it("a Job differs if its test could not import a module that the user's Python has", () => {

@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pollIntervalMs, follower, type RunSource } from "../../../node/cli/follow/follow.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { unwrapped } from "../../support/unwrapped.ts";
 import { FakeIo } from "../fake-io.ts";
@@ -123,7 +123,7 @@ it("a run that lost too many iterations prints the reason and exits with 111", a
   assert.equal(code, 111);
   assert.match(
     unwrapped(io.stdout.text),
-    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost; 1 agent crashed or lost contact with the swarm; .*\n\nINCOMPLETE: .*\n$/,
+    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost, which is unexplained; 1 agent crashed or lost contact with the swarm; .*\n\nINCOMPLETE: .*\n$/,
   );
 });
 
@@ -135,15 +135,24 @@ it("a large summary is polled less often, but the end of its run is not noticed 
   assert.deepEqual([at(0.5, {}), at(0.5, { steps }), at(0.999, { steps }), at(1, { steps })], [1000, 3000, 1000, 1000]);
 });
 
-it("the verdict agrees with the exit code that another tool's command line chooses", async () => {
-  const io = new FakeIo();
-  const { finish } = await follower(
-    { ...OPTIONS, json: "-", exitCodeOf: () => 3, reasonsOf: () => ["too few orders"] },
-    io,
-  );
-  assert.equal(await finish({ ...source(1), summary: async () => fullSummary({ thresholds: [] }) }), 3);
-  assert.match(io.stderr.text, /\nFAILED: too few orders.*\n$/);
-  assert.equal(JSON.parse(io.stdout.text).outcome.exitCode, 3);
+it("a command that takes another tool's command line keeps that tool's code, and says when the verdict differs", async () => {
+  const crossed = { metric: "checks", expression: "rate>0.99", ok: false, value: 0, default: true };
+  const unmetOf = () => [{ text: "too few orders", exitCode: 3 }];
+  for (const [thresholds, options, code, outcome, line] of [
+    [[crossed], {}, 99, ["failed", 99], null],
+    [[crossed], { imitates: { name: "k6" } }, 0, ["failed", 99], /FAILED, but the exit code is 0, .* k6; .* with 99/],
+    [[], { imitates: { name: "Locust", exitCodeOf: () => 1 } }, 1, ["passed", 0], /PASSED, but the exit code is 1/],
+    [[], { imitates: { name: "Locust" }, unmetOf }, 3, ["failed", 3], null],
+    [[], { unmetOf }, 3, ["failed", 3], null],
+  ]) {
+    const io = new FakeIo();
+    const { finish } = await follower({ ...OPTIONS, json: "-", ...options }, io);
+    assert.equal(await finish({ ...source(1), summary: async () => withOutcome(fullSummary({ thresholds })) }), code);
+    const { result, exitCode } = JSON.parse(io.stdout.text).outcome;
+    assert.deepEqual([result, exitCode], outcome);
+    if (line === null) assert.doesNotMatch(io.stderr.text, /but the exit code/);
+    else assert.match(io.stderr.text, line);
+  }
 });
 
 it("an error after the run decides the verdict, as it does the exit code", async () => {
@@ -188,11 +197,13 @@ it("a verdict that the agents cannot know is stored with the run, and a stored o
     [0, 0, 0, []],
     [0, 3, 3, [3]],
     [3, 0, 3, []],
-    [111, 0, 111, []],
+    [3, 4, 3, []],
   ]) {
     const kept = [];
-    const end = withOutcome(fullSummary({ thresholds: [] }), stored);
-    const { finish } = await follower({ ...OPTIONS, exitCodeOf: () => own }, new FakeIo());
+    const unmet = (exitCode) => (exitCode === 0 ? [] : [{ text: "unmet", exitCode }]);
+    const end = withOutcome(fullSummary({ thresholds: [] }), { unmet: unmet(stored) });
+    if (stored !== 0) end.outcome.byCommand = true;
+    const { finish } = await follower({ ...OPTIONS, unmetOf: () => unmet(own) }, new FakeIo());
     const keepVerdict = async ({ outcome }) => kept.push(outcome.exitCode);
     assert.deepEqual([await finish({ ...source(1), summary: async () => end, keepVerdict }), kept], [code, expected]);
   }

@@ -38,7 +38,7 @@ it("agents that come back without the run leave a partial summary in every outpu
   const { code, json, junit, html, text } = await follow(agent);
   assert.equal(code, 112);
   const { outcome, ...summary } = JSON.parse(json);
-  assert.deepEqual(summary, { ...RUNNING, verdict: "none", partial: true });
+  assert.deepEqual(summary, { ...RUNNING, verdict: "none", partial: true, timeline: [] });
   assert.deepEqual([outcome.result, outcome.exitCode], ["incomplete", 112]);
   for (const output of [junit, html, text]) assert.match(output, /partial/i);
 });

@@ -11,7 +11,7 @@ import { SeriesLog } from "../../../node/agent/observe/series-log.ts";
 import { observerOf } from "../../../node/cli/follow/observe.ts";
 import { judge } from "../../../node/summary/comparing/baseline.ts";
 import { movedSeries, movedTexts } from "../../../node/summary/comparing/moved.ts";
-import { exitCode } from "../../../node/summary/judging/findings.ts";
+import { exitCode } from "../../../node/summary/judging/judge.ts";
 import { readSummary } from "../../../node/summary/read.ts";
 import { markdown } from "../../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../../node/summary/rendering/page.ts";

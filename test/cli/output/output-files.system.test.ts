@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { withOutcome } from "../../../node/summary/judging/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { shell, temporaryFolder } from "../../support/cli.ts";
 import { MAIN } from "../../support/program.ts";

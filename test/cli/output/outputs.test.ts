@@ -70,7 +70,7 @@ describe("after a run", () => {
   ]) {
     it(`${what} that cannot be written fails the verdict, in the text and in the other files`, async () => {
       const [io, json] = [new FakeIo(), join(FOLDER, `${what}.json`)];
-      const outcome = { result: "passed", exitCode: 0, reasons: [] };
+      const outcome = { result: "passed", exitCode: 0, reasons: [], headline: "", findings: [] };
       await assert.rejects(writeOutputs(fullSummary({ outcome }), { json, junit: null, html }, io), { exitCode: 1 });
       assert.match(io.stdout.text.match(/^(?:PASSED|FAILED).*/gm).at(-1), /^FAILED: cannot write/);
       const written = JSON.parse(readFileSync(json, "utf8")).outcome;

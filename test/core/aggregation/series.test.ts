@@ -6,6 +6,7 @@ import { MAX_FAILURES } from "../../../node/core/aggregation/failures.ts";
 import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
+import { ownThresholds } from "../../../node/summary/state.ts";
 import { Random } from "../../../sim/base/random.ts";
 import { member, membersOf, NOW, plan, runOf, sketch, snapshot, step, threshold, totals } from "../support.ts";
 
@@ -124,7 +125,7 @@ describe("a threshold on series", () => {
       on("queue", { region: "none" }, "value<1"),
     ]);
     assert.deepEqual(
-      thresholds.map(({ ok, value, noData }) => [ok, value, noData]),
+      ownThresholds({ thresholds }).map(({ ok, value, noData }) => [ok, value, noData]),
       [
         [true, null, true],
         [true, 0, true],
@@ -141,7 +142,7 @@ describe("a threshold on series", () => {
       summaryOf(
         [report],
         selectors.map((tags) => on("http_req_duration", tags, "max<99")),
-      ).thresholds.map(({ ok }) => ok);
+      ).thresholds.flatMap((one) => (one.default ? [] : one.ok));
     const refused = requests("pay", 0, [0], { team: "till" });
     assert.deepEqual(verdicts([refused]), [false, false, false, false]);
     assert.deepEqual(verdicts([refused, requests("open", 200, [1])]), [true, true, true, false]);
@@ -162,7 +163,7 @@ describe("a threshold on series", () => {
     ];
     const summary = summaryOf(REPORTS, thresholds, undefined, NOW + 4000);
     assert.deepEqual(
-      summary.thresholds.map(({ ok }) => ok),
+      ownThresholds(summary).map(({ ok }) => ok),
       [false, false, false, false, true, true],
     );
   });
@@ -218,7 +219,7 @@ describe("the summary of series", () => {
         [own(summary.steps).requests, own(summary.checks).passes, own(summary.metrics).count],
         [1, 1, 2],
       );
-      assert.deepEqual([summary.thresholds.map(({ value }) => value), summary.failures], [[2, 1], []]);
+      assert.deepEqual([ownThresholds(summary).map(({ value }) => value), summary.failures], [[2, 1], []]);
     });
   }
 });

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { defaultThresholdsOf, unjudgedOf } from "../../../node/core/aggregation/default-thresholds.ts";
 import { type Merged, merge } from "../../../node/core/aggregation/merge-reports.ts";
-import { evaluateThreshold, unjudgedOf } from "../../../node/core/aggregation/thresholds.ts";
+import { evaluateThreshold } from "../../../node/core/aggregation/thresholds.ts";
 import { PHASES } from "../../../node/metrics/results.ts";
 import { METRICS } from "../../../node/plan/syntax/thresholds.ts";
 import type { Check, Plan, Threshold } from "../../../node/plan/types.ts";
@@ -327,4 +328,48 @@ it("a threshold on failures judges only the requests that it selects", () => {
   assert.equal(unjudged(limit({ name: "search" }), limit({ scenario: "buy" })), 0);
   assert.equal(unjudged(limit({}, "call_failed")), 2);
   assert.equal(unjudged({ ...limit({}), level: "warn" }, limit({}, "http_req_duration")), undefined);
+});
+
+describe("the default thresholds", () => {
+  const limit = (metric, tags, more = {}) => threshold("rate<1", metric, { tags, ...more });
+  const all = defaultThresholdsOf([], MERGED.readings);
+  const checks = all.find(({ metric }) => metric === "checks").value;
+
+  it("are marked, and are crossed by the failures of the run", () => {
+    assert.deepEqual(all, [
+      { metric: "http_req_failed", expression: "rate<0.01", ok: false, value: 0.2, default: true },
+      { metric: "checks", expression: "rate>0.99", ok: false, value: checks, default: true },
+    ]);
+  });
+
+  for (const [name, own, expected] of [
+    ["one on times replaces none", [limit("http_req_duration", {})], { http_req_failed: 0.2, checks }],
+    ["one on failures leaves that on checks", [limit("http_req_failed", {})], { checks }],
+    ["one on checks leaves that on failures", [limit("checks", {})], { http_req_failed: 0.2 }],
+    ["one that only warns replaces it too", [limit("http_req_failed", {}, { level: "warn" })], { checks }],
+    [
+      "one on a step leaves the others",
+      [limit("http_req_failed", { name: "search" })],
+      { http_req_failed: 0.2, checks },
+    ],
+    [
+      "one on a scenario leaves the other",
+      [limit("http_req_failed", { scenario: "browse" })],
+      { http_req_failed: 1, checks },
+    ],
+    [
+      "a count of failures replaces it",
+      [limit("http_reqs", { expected_response: "false" })],
+      { http_req_failed: 0, checks },
+    ],
+    ["a count of all requests does not", [limit("http_reqs", {})], { http_req_failed: 0.2, checks }],
+  ])
+    it(name, () => {
+      const results = defaultThresholdsOf(own, MERGED.readings);
+      assert.deepEqual(Object.fromEntries(results.map(({ metric, value }) => [metric, value])), expected);
+    });
+
+  it("are absent from a run without requests or checks", () => {
+    assert.deepEqual(defaultThresholdsOf([], merge(TWO, []).readings), []);
+  });
 });

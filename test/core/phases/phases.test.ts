@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LATE_REPORT_MS, NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
-import { exitCode } from "../../../node/summary/judging/findings.ts";
+import { exitCode, lenientExitCode } from "../../../node/summary/judging/judge.ts";
 import { NOW, plan, point } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";
 
@@ -32,7 +32,7 @@ describe("a run with phases", () => {
     assert.deepEqual(statesOf(solo), ["scheduled", "running"]);
     solo.ended("teardown", { series: counted(100) });
     const summary = solo.summary();
-    assert.deepEqual([summary.state, summary.metrics.logins.count, exitCode(summary)], ["finished", 111, 0]);
+    assert.deepEqual([summary.state, summary.metrics.logins.count, lenientExitCode(summary)], ["finished", 111, 0]);
     assert.deepEqual([statesOf(solo).at(-1), solo.of("release").length], ["finished", 1]);
     assert.ok(solo.nowMs < NOW + 56);
     assert.ok(!JSON.stringify(summary).includes("token"), "the summary shows the result of setup");

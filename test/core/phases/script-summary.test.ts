@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
-import { exitCode } from "../../../node/summary/judging/findings.ts";
+import { exitCode } from "../../../node/summary/judging/judge.ts";
 import { plan, point, sketch, threshold } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";
 
@@ -61,13 +61,13 @@ describe("the summary of a script", () => {
     );
     assert.deepEqual(
       summary.thresholds.map(({ value }) => value),
-      [250, 1040, 2, 0.25, 3],
+      [250, 1040, 2, 0.25, 3, 0.5],
     );
     const { metrics } = summary;
     assert.deepEqual([metrics.unused.count, metrics.level.noData, metrics.vus_max.value], [0, true, 2]);
     assert.equal(metrics["http_req_duration{expected_response:true}"].count, 3);
     assert.ok(Math.abs(metrics.http_req_duration["p(75)"] - 74) < 1);
-    assert.deepEqual([summary.failures, exitCode(summary)], [[], 0]);
+    assert.deepEqual([summary.failures, exitCode(summary)], [[], 99]);
   });
 
   it("selects iterations by the script's own tags, and request phases by those of their requests", () => {
@@ -96,8 +96,8 @@ describe("the summary of a script", () => {
   });
 
   for (const [kind, field, code] of [
-    ["exception", "exception", 0],
-    ["iteration_failed", "failed", 0],
+    ["exception", "exception", 99],
+    ["iteration_failed", "failed", 99],
     ["data_exhausted", "dataExhausted", 111],
   ])
     it(`counts iterations that end with ${kind}, and exits with ${code}`, () => {
@@ -112,7 +112,9 @@ describe("the summary of a script", () => {
   });
 
   it("passes although a threshold with the level warn is crossed", () => {
-    const summary = summaryOf([], {}, [threshold("count>5", "iterations", { level: "warn", abortOnFail: true })]);
+    const summary = summaryOf([requests({ name: "a" }, 1)], {}, [
+      threshold("count>5", "iterations", { level: "warn", abortOnFail: true }),
+    ]);
     const [{ ok, level }] = summary.thresholds;
     assert.deepEqual([ok, level, summary.verdict, exitCode(summary)], [false, "warn", "pass", 0]);
   });

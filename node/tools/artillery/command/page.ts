@@ -8,9 +8,10 @@ import type { PeerArguments } from "../../../cli/tool-command/flag-table.ts";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
-import type { Outcome, SeriesPoint, Summary, Trend } from "../../../core/summary-type.ts";
+import type { SeriesPoint, StoredSummary, Summary, Trend } from "../../../core/summary-type.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import { summaryPage } from "../../../summary/rendering/page.ts";
+import { upgraded } from "../../../summary/upgrade.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
 import { PERIOD_MS } from "./report.ts";
 
@@ -76,7 +77,7 @@ function summaryOf({ aggregate, intermediate }: v.InferOutput<typeof REPORT>, na
     ...Object.entries(aggregate.rates).map(([each, value]) => [each, { type: "gauge", value, min: value, max: value }]),
     ...Object.entries(summaries).map(([each, all]) => [each, trendOf(all)]),
   ];
-  return {
+  return upgraded({
     ...empty,
     state: "finished",
     outcome: outcomeOf(count("plugins.expect.failed")),
@@ -115,11 +116,12 @@ function summaryOf({ aggregate, intermediate }: v.InferOutput<typeof REPORT>, na
     series: intermediate
       .toSorted((a, b) => a.firstMetricAt - b.firstMetricAt)
       .map((period, _, [first]) => pointOf(period, first!)),
-  };
+    timeline: [],
+  });
 }
 
 /** A report has no `ensure` conditions and no exit code, so it can show that a run failed but not that it passed. */
-function outcomeOf(unexpected: number): Outcome {
+function outcomeOf(unexpected: number): NonNullable<StoredSummary["outcome"]> {
   if (unexpected === 0)
     return {
       result: "incomplete",

@@ -152,22 +152,25 @@ function reporting(
       await writeFiles(output === null ? [] : [{ flag: "--output", file: output, render }], print, io);
       return false;
     },
-    reasonsOf: (summary) => [
-      ...(hasUncaught(summary) ? ["the processor threw where Artillery does not catch it"] : []),
-      ...unmet,
-      ...(expectations > 0 ? [`${expectations} of the expectations failed`] : []),
+    unmetOf: (summary) => [
+      ...(hasUncaught(summary)
+        ? [{ text: "the processor threw where Artillery does not catch it", exitCode: ARTILLERY_EXIT.uncaught }]
+        : []),
+      ...unmet.map((text) => ({ text, exitCode: ARTILLERY_EXIT.failed })),
     ],
-    exitCodeOf(summary, usual) {
-      if (usual === EXIT.stoppedByPerson) return ARTILLERY_EXIT.interrupted;
-      // A check can fail because loadswarm itself refused to send requests. Keep loadswarm's exit code in that case, so
-      // that the failure is not blamed on the target.
-      if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
-      if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
-      if (usual === EXIT.rateNotMet && hasOnlyWarmedUp(summary)) return usual;
-      if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
-      return expectations > 0 ? ARTILLERY_EXIT.expectationFailed : usual;
-    },
+    imitates: { name: "Artillery", exitCodeOf },
   };
+
+  function exitCodeOf(summary: Summary, usual: number): number {
+    if (usual === EXIT.stoppedByPerson) return ARTILLERY_EXIT.interrupted;
+    // A check can fail because loadswarm itself refused to send requests. Keep loadswarm's exit code in that case, so
+    // that the failure is not blamed on the target.
+    if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
+    if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
+    if (usual === EXIT.rateNotMet && hasOnlyWarmedUp(summary)) return usual;
+    if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
+    return expectations > 0 ? ARTILLERY_EXIT.expectationFailed : usual;
+  }
 }
 
 function periodAfterWarmUp(summary: Summary, test: TestFile): ReturnType<typeof periodOf> {

@@ -72,6 +72,7 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
       // As in JMeter, -f also replaces the files of listeners. On a swarm, that happens when they come back.
       if (replaces && !isDivided) for (const { path } of inspection.outputs) if (isFile(path)) rmSync(path);
       return {
+        imitates: { name: "JMeter" },
         beside: (run) => together([logFile === undefined ? {} : writeLog(logFile, run), usual.beside?.(run) ?? {}]),
         afterRun: async () => {
           if (report) await makeReport(report, jmeter, argsOf(jmeterFlags, process.cwd()), io.env);

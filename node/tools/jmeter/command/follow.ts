@@ -9,11 +9,9 @@ import type { CommandHooks } from "../../../cli/hooks.ts";
 import { openResults } from "../../../cli/output/growing-file.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { printable } from "../../../common/printable.ts";
-import type { Summary } from "../../../core/summary-type.ts";
 import { MessageProcess } from "../../../engine/child/process.ts";
 import { encoded } from "../../../engine/child/run-files.ts";
 import type { Letter } from "../../../engine/mailbox/mail-schema.ts";
-import { exitCode } from "../../../summary/judging/findings.ts";
 import type { LoadedJmx } from "../loader/read.ts";
 import { CHANNELS, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
 import type { LocalPlan } from "../runtime/inspect.ts";
@@ -44,13 +42,9 @@ export const follow: NonNullable<CommandHooks["follow"]> = async (loaded, _, opt
     const port = project.isRemote ? listenForStop(project.properties.values, stop) : {};
     return together([port, receiver, options.beside?.(source) ?? {}]);
   };
-  const exitCodeOf = (summary: Summary, usual: number): number =>
-    isStoppedByPort && summary.state === "stopped"
-      ? exitCode({ ...summary, state: "finished", stoppedByTest: true })
-      : usual;
   const sharedFiles = (hasEnded: boolean): string[] =>
     settingsOf(loaded.plan).acceptsLocal ? [] : (receiver.files?.shared(hasEnded) ?? []);
-  const following = await follower({ ...options, beside, exitCodeOf, sharedFiles }, io);
+  const following = await follower({ ...options, beside, isStopPlanned: () => isStoppedByPort, sharedFiles }, io);
   return { loaded, ...following };
 };
 

@@ -70,10 +70,11 @@ export async function followSamples<L extends LoadedPlan>(
     };
   };
   // An incomplete output file makes the command fail, even if the run passed.
-  const exitCodeOf: FollowOptions["exitCodeOf"] = (summary, usual) =>
-    (options.exitCodeOf?.(summary, usual) ?? usual) || (failures.length > 0 ? EXIT.internal : EXIT.pass);
-  const reasonsOf: FollowOptions["reasonsOf"] = (summary) => [...(options.reasonsOf?.(summary) ?? []), ...failures];
-  const { note, finish } = await follower({ ...options, beside, exitCodeOf, reasonsOf }, io);
+  const unmetOf: FollowOptions["unmetOf"] = (summary) => [
+    ...(options.unmetOf?.(summary) ?? []),
+    ...failures.map((text) => ({ text, exitCode: EXIT.internal })),
+  ];
+  const { note, finish } = await follower({ ...options, beside, unmetOf }, io);
   warn = (text) => note(`warning: ${printable(text)}`);
   return { loaded: withSamples(loaded), note, finish };
 }

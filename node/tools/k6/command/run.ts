@@ -62,7 +62,7 @@ export async function run(source: string, settings: Settings, destination: Desti
       trendCells: trendCellsOf(plan.script!.options),
       inputs: [...(usual.inputs ?? []), ...inputs],
       progress: settings.flag("quiet").at(-1) === "true" ? noProgress(io) : undefined,
-      exitCodeOf,
+      imitates: { name: "k6", exitCodeOf },
       onLog: log.onLog,
       // As in k6, disabling the summary also skips handleSummary().
       ...(hasSummary ? {} : { afterRun: undefined }),

@@ -5,6 +5,7 @@ import { sum } from "../../../core/aggregation/sums.ts";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend, withoutCalls } from "../../../summary/metrics.ts";
+import { ownThresholds } from "../../../summary/state.ts";
 import { asWholeRun, countedSecondsOf } from "../../../summary/warm-up.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
@@ -123,7 +124,7 @@ function metricsOf(summary: Summary, stats: readonly string[], context: SummaryC
   const { timeMetrics, options } = context;
   const spellings = spellingsOf(options["thresholds"]);
   const entries = Object.entries({ ...totalsOf(summary), ...summary.metrics }).flatMap(([name, metric]) => {
-    const results = summary.thresholds.filter((threshold) => threshold.metric === name);
+    const results = ownThresholds(summary).filter((threshold) => threshold.metric === name);
     if (results.length === 0 && !spellings.has(name) && !hasSamples(name, metric)) return [];
     const base = baseName(name);
     // k6 has no such metric, so a script that does not name it never sees it.

@@ -18,7 +18,7 @@ import { checkOptions, isHeadless, NOT_HONOURED, settingsOf } from "./flags.ts";
 import { LocustMain, type Started } from "./locust-main.ts";
 import type { LocustFollowOptions } from "./master.ts";
 import { MaxWait } from "./max-wait.ts";
-import { isComplete, Reporter } from "./reporter.ts";
+import { isComplete, Reporter, unmetBy } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
 /** These flags do not apply, because Locust sends the requests itself and has no arrivals. */
@@ -90,6 +90,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
     throw usageError("with --to, this command serves no console", hint);
   }
   let code: number = EXIT.internal;
+  let hasLocustsCode = false;
   const maxWait = new MaxWait(minAgents ?? 1, options.expect_workers_max_wait ?? 0, io);
   return launch(destination, source, workers, io, {
     load,
@@ -101,10 +102,12 @@ async function run(main: LocustMain, started: Started, destination: Destination,
       jsonFlag: `--${SUMMARY_JSON.name}`,
       afterRun: async (summary) => {
         code = await reporter.end();
-        return isComplete(summary);
+        return (hasLocustsCode = isComplete(summary));
       },
-      exitCodeOf: (summary, usual) => (maxWait.hasGivenUp ? 1 : isComplete(summary) ? code : usual),
-      reasonsOf: (summary) => (isComplete(summary) && code !== EXIT.pass ? [`Locust's exit code is ${code}`] : []),
+      // Locust's code for a single failed request is no condition of the test, so the thresholds judge the failures.
+      unmetOf: (summary) => (hasLocustsCode && !main.isCodeOfErrors ? unmetBy(code, summary) : []),
+      isStopPlanned: () => !maxWait.hasGivenUp,
+      imitates: { name: "Locust", exitCodeOf: (_, usual) => (maxWait.hasGivenUp ? 1 : hasLocustsCode ? code : usual) },
     }),
   });
 }

@@ -109,13 +109,14 @@ class Runs {
       const mastered = await withMaster(given, { agents, workers: workers ?? (agents === 1 ? usableCores() : 1) });
       const loaded = mastered?.loaded ?? given;
       this.#reporter.master = mastered?.job ?? null;
+      let hasLocustsCode = false;
       const { finish } = await follower(
         {
           ...this.#values,
           ...this.#reporter.followOptions,
           onInterrupt: "stop",
-          afterRun: async (summary) => isComplete(summary),
-          exitCodeOf: (summary, usual) => (isComplete(summary) ? EXIT.pass : usual),
+          afterRun: async (summary) => (hasLocustsCode = isComplete(summary)),
+          isStopPlanned: () => true,
         },
         this.#io,
       );
@@ -126,7 +127,7 @@ class Runs {
           return EXIT.internal;
         })
         .then((code) => {
-          this.incompleteCode = code === EXIT.pass ? null : code;
+          this.incompleteCode = code === EXIT.pass || (hasLocustsCode && code !== EXIT.internal) ? null : code;
           this.#isBusy = false;
         });
       return source.run;

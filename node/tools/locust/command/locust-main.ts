@@ -32,7 +32,7 @@ type Message =
   | Fault
   | { readonly kind: "stop" }
   | ({ readonly kind: "post"; readonly member: string } & Letter)
-  | { readonly kind: "exit"; readonly code: number };
+  | { readonly kind: "exit"; readonly code: number; readonly isOfErrors?: boolean };
 
 /** Locust ends with exit code 1 if it cannot load a file. */
 class CannotLoad extends LoadswarmError {
@@ -45,6 +45,8 @@ export class LocustMain implements Disposable {
   /** Resolves to the exit code if Locust ends without a run, as it does for `--list` or a wrong flag. */
   readonly started: Promise<Started | number>;
   readonly exited: Promise<number>;
+  /** True once Locust has exited with `--exit-code-on-error`, and not with a code that the locustfile has chosen. */
+  isCodeOfErrors = false;
   /** Called when an event listener in the locustfile stops the runner. */
   onStop: () => void = () => {};
   /** Called for each message that the master sends to a worker. */
@@ -61,8 +63,10 @@ export class LocustMain implements Disposable {
       if (message.kind === "loaded") started.resolve(message);
       else if (message.kind === "stop") this.onStop();
       else if (message.kind === "post") this.onPost(message.member, { process: message.process, data: message.data });
-      else if (message.kind === "exit") code = message.code;
-      else {
+      else if (message.kind === "exit") {
+        code = message.code;
+        this.isCodeOfErrors = message.isOfErrors === true;
+      } else {
         const { message: text, hint } = errorOfFault(message);
         if (!this.#isResumed) return started.reject(new CannotLoad("PLAN_INVALID", text, hint));
         io.stderr.write(`loadswarm: ${printable(text)}\n`);

@@ -3,7 +3,6 @@
 import { type Follower, follower, type FollowOptions } from "../../../cli/follow/follow.ts";
 import type { OutChoice } from "../../../cli/hooks.ts";
 import { warn } from "../../../cli/warnings.ts";
-import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { findPython } from "../../../engine/programs/find-python.ts";
@@ -12,7 +11,7 @@ import type { LoadedLocustfile } from "../loader/plan.ts";
 import { settingsOf } from "../plan/types.ts";
 import { Letters } from "./letters.ts";
 import { LocustMain, type MasterJob } from "./locust-main.ts";
-import { Reporter } from "./reporter.ts";
+import { Reporter, unmetBy } from "./reporter.ts";
 
 export interface LocustFollowOptions extends FollowOptions {
   /** Set by `loadswarm locust`, where the Python process that writes the reports also acts as the master. */
@@ -79,11 +78,12 @@ export async function followAsMaster<L extends LoadedLocustfile>(
     return { loaded, ...(await follower(options, io)) };
   }
   let ofMaster = 0;
-  const codeOf = ({ locust }: Summary): number => ofMaster || (locust?.exitCode ?? 0) & 0xff;
+  const codeOf = ({ exitCodeOfTest = 0 }: Summary): number => ofMaster || exitCodeOfTest;
   const judging: FollowOptions = {
     ...options,
-    exitCodeOf: (summary, own) => ([EXIT.pass, EXIT.stoppedByPerson].includes(own as 0) && codeOf(summary)) || own,
-    reasonsOf: (summary) => (codeOf(summary) === 0 ? [] : [`Locust's exit code is ${codeOf(summary)}`]),
+    unmetOf: (summary) => unmetBy(codeOf(summary), summary),
+    // A listener that finds too many failures stops the run and sets the code.
+    isStopPlanned: (summary) => codeOf(summary) !== 0,
   };
   if (job === null)
     return { loaded, ...(await follower({ ...judging, beside: (run) => letters.open(run, null) }, io)) };

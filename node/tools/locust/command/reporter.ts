@@ -5,7 +5,7 @@ import { warn } from "../../../cli/warnings.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import { exitCode } from "../../../summary/judging/findings.ts";
+import { lenientExitCode } from "../../../summary/judging/judge.ts";
 import { unreadyAgents } from "../../../summary/judging/warnings.ts";
 import { countedSecondsOf, hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
 import { Letters } from "./letters.ts";
@@ -16,10 +16,16 @@ import type { LocustMain, MasterJob } from "./locust-main.ts";
  * it (Locust treats both alike), or if the locustfile set an exit code before any user started.
  */
 export function isComplete(summary: Summary): boolean {
-  const code = exitCode(summary);
+  const code = lenientExitCode(summary);
   if (summary.differences !== undefined) return false;
   if (code === EXIT.rateNotMet) return summary.iterations.started === 0 && Boolean(summary.locust?.exitCode);
   return code === EXIT.pass || code === EXIT.stoppedByPerson;
+}
+
+/** Returns an exit code that the locustfile has set as an unmet condition. Load that is missing decides the run first. */
+export function unmetBy(exitCode: number, summary: Summary): { text: string; exitCode: number }[] {
+  const isDecided = !isComplete(summary) && lenientExitCode(summary) === EXIT.rateNotMet;
+  return exitCode === 0 || isDecided ? [] : [{ text: `the test set the exit code ${exitCode}`, exitCode }];
 }
 
 /** Returns true if the failures and exceptions in Locust's statistics, if there are any, all belong to the warm-up. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { describe, it } from "node:test";
 import { EXIT } from "../../../../node/common/errors.ts";
-import { exitCode } from "../../../../node/summary/judging/findings.ts";
+import { exitCode } from "../../../../node/summary/judging/judge.ts";
 import { verdictOf } from "../../../../node/summary/judging/verdict.ts";
 import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2 } from "../../../support/python.ts";

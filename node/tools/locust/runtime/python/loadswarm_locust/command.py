@@ -11,6 +11,7 @@ import copy
 import logging
 import os
 import sys
+import traceback
 from typing import Any, NoReturn
 
 from . import loading, pipe
@@ -58,6 +59,7 @@ class Command:
         self._own_actions: list[argparse.Action] = []
         self._given = argparse.Namespace()
         self._is_loaded = False
+        self._runner: Any = None
 
     def run(self) -> None:
         import locust
@@ -176,7 +178,16 @@ class Command:
             if hasattr(environment.events, name):
                 getattr(environment.events, name)._handlers.clear()
         swarm.follow(self._wait_for_csv)
+        self._runner = swarm.runner
         return swarm.runner
+
+    def is_of_errors(self, end: SystemExit) -> bool:
+        """Returns whether Locust itself has exited for failed requests or exceptions, and not the locustfile."""
+        runner = self._runner
+        if runner is None or runner.environment.process_exit_code is not None:
+            return False
+        *_, (frame, _) = traceback.walk_tb(end.__traceback__)
+        return frame.f_globals["__name__"] == "locust.main" and bool(runner.errors or runner.exceptions)
 
     def _wait_for_csv(self) -> None:
         """Waits for the next CSV write. Some Locust versions write only on a timer and would lose the last report."""
@@ -192,8 +203,9 @@ def main(job: dict[str, Any]) -> None:
     sys.argv = ["locust", *job["argv"]]
     loading.import_locust()
     pipe.cooperate()
+    command = Command(job["ourFlags"])
     try:
-        Command(job["ourFlags"]).run()
+        command.run()
     except SystemExit as end:
-        pipe.send({"kind": "exit", "code": loading.exit_code_of(end.code)})
+        pipe.send({"kind": "exit", "code": loading.exit_code_of(end.code), "isOfErrors": command.is_of_errors(end)})
         raise

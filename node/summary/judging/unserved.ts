@@ -1,0 +1,70 @@
+// Finds the failures that no threshold can see by default, because they are neither failed requests nor failed checks.
+
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { causeOf, timesText } from "../failures.ts";
+import { counted } from "../format.ts";
+import { briefName } from "../periods.ts";
+import { measuredIterations } from "../warm-up.ts";
+import { attemptsOf, countOfKinds, hasThresholdOn, uncountedOf } from "./counts.ts";
+import { advised, type Reason } from "./reason.ts";
+import { DEBUG } from "./untested.ts";
+import * as warnings from "./warnings.ts";
+
+/** This agrees with the default thresholds. A higher value would let a run pass with more of these failures. */
+const MAX_FAILED_FRACTION = 0.01;
+
+const TO_ALLOW = "to allow that, set a threshold, as in --threshold 'iteration_failed=rate<0.05'";
+
+export function hasOnlyThrown(summary: Summary): boolean {
+  const thrown = summary.failedIterations?.exception ?? 0;
+  return thrown > 0 && thrown >= measuredIterations(summary);
+}
+
+export function endedIterations(summary: Summary): Reason[] {
+  const { failedIterations, failures = [], requests, checks } = summary;
+  if (failedIterations === undefined || hasThresholdOn(summary, "iteration_failed")) return [];
+  if (hasOnlyThrown(summary)) return advised("every iteration ended with an exception", DEBUG);
+  // A failed request or check may end its iteration, and the thresholds have judged those.
+  const judged = Object.values(checks).reduce((sum, { fails }) => sum + fails, requests.failed);
+  const { exception, failed } = failedIterations;
+  const count = exception + Math.max(0, failed - judged);
+  const all = Math.max(count, measuredIterations(summary));
+  if (count <= MAX_FAILED_FRACTION * all) return [];
+  const kind = 2 * exception >= count ? "exception" : "iteration_failed";
+  const top = failures.find((one) => one.kind === kind);
+  const what = `${count} of ${counted(all, "iteration")} ended ${count === exception ? "with an exception" : "early"}`;
+  const brief = top === undefined ? what : `${what}, most often in ${briefName(top.name)}: ${briefName(top.reason)}`;
+  return [{ text: `${what}${top ? `, most often with ${causeOf(top)}` : ""}; ${TO_ALLOW}`, brief }];
+}
+
+/** A small scenario that never works is under 1 % of the iterations, but what it was to test has not been tested. */
+export function throwingScenarios(summary: Summary): Reason[] {
+  if (hasOnlyThrown(summary) || hasThresholdOn(summary, "iteration_failed")) return [];
+  const names = Object.entries(summary.scenarios)
+    .filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed))
+    .map(([name]) => `the scenario ${name}`);
+  return (summary.throwingFlows ?? names).flatMap((text) =>
+    advised(`every iteration of ${printable(text)} ended with an exception`, DEBUG),
+  );
+}
+
+export function uncountedFailures(summary: Summary): Reason[] {
+  const count = uncountedOf(summary);
+  const top = summary.failures?.find(
+    ({ kind }) => kind === "status" || summary.errors.some((one) => one.kind === kind),
+  );
+  const cause = top === undefined ? "" : `, most often with ${briefName(causeOf(top))}`;
+  const brief = `gRPC calls, streams or WebSockets failed ${timesText(count)}${cause}`;
+  return isUnjudged(count, summary) ? warnings.uncountedFailures(summary).map((text) => ({ text, brief })) : [];
+}
+
+export function errorEvents(summary: Summary): Reason[] {
+  const count = countOfKinds(summary, (kind) => kind === "error_event");
+  const brief = `streams sent ${counted(count, "event")} of the type error`;
+  return isUnjudged(count, summary) ? warnings.errorEvents(summary).map((text) => ({ text, brief })) : [];
+}
+
+function isUnjudged(count: number, summary: Summary): boolean {
+  return count > MAX_FAILED_FRACTION * attemptsOf(summary, count) && !hasThresholdOn(summary, "checks");
+}

@@ -1,0 +1,199 @@
+// Tests each rule that only loadswarm has, on both sides of its limit, and that every report then gives the same verdict.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DENIALS } from "../../node/summary/judging/denials.ts";
+import { lenientExitCode, withOutcome } from "../../node/summary/judging/judge.ts";
+import { readSummary } from "../../node/summary/read.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { markdown } from "../../node/summary/rendering/markdown.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { summaryText } from "../../node/summary/rendering/text.ts";
+import { fullSummary } from "./summaries.ts";
+
+const [SCENARIO] = Object.values(fullSummary().scenarios);
+const iterations = (dropped = {}, lost = 0) => {
+  const started = 1000 - lost - Object.values(dropped).reduce((sum, count) => sum + count, 0);
+  return { scheduled: 1000, started, completed: started, dropped, lost };
+};
+const requests = (failed, more) => ({ ...fullSummary().requests, total: 1000, failed, unanswered: 0, ...more });
+const held = (metric, expression, more) => ({ metric, expression, ok: true, value: 0, ...more });
+const crossed = (metric, expression, more) => held(metric, expression, { ok: false, value: 0.5, ...more });
+const empty = (metric, expression, more) => held(metric, expression, { value: null, noData: true, ...more });
+const failure = (kind, count, more) => ({ name: "pay", status: 0, kind, reason: "why", count, ...more });
+const ended = (counts) => ({ failedIterations: { exception: 0, failed: 0, dataExhausted: 0, ...counts } });
+const dropping = (dropped, lost) => ({
+  iterations: iterations(dropped, lost),
+  scenarios: {
+    a: { ...SCENARIO, iterations: iterations(dropped, lost) },
+    b: { ...SCENARIO, iterations: iterations() },
+  },
+});
+const ofScript = (count) => ({ script: true, metrics: {}, failures: [failure("status", count, { status: 503 })] });
+const ON_CHECKS = { thresholds: [held("checks", "rate>0.9")] };
+const SHARED = { packages: { connections: 1, calls: 0, failedCalls: 0, shared: [{ name: "sdk", reason: "memory" }] } };
+
+function judged(change) {
+  return withOutcome(
+    fullSummary({
+      agents: { planned: 1, reported: 1, lost: 0, coverage: 1 },
+      ...dropping(),
+      requests: requests(0),
+      checks: {},
+      errors: [],
+      thresholds: [held("http_req_failed", "rate<0.01", { default: true })],
+      generator: { verdict: "ok" },
+      timeline: [],
+      ...change,
+    }),
+  );
+}
+
+/** Each row has the topic of the finding that decides the run, or null if it passes. */
+const CASES = [
+  ["nothing went wrong", {}, null],
+  ["VUs shared a package", SHARED, "packages shared", "test", 111],
+  ["a scenario never started", { scenarios: { b: { ...SCENARIO, waitsFor: ["a"] } } }, "never started", "test", 111],
+  ["over 1 % was blocked", { failures: [failure("blocked", 11)] }, "not sent", "load", 111],
+  ["1 % was blocked", { failures: [failure("blocked", 10)] }, null],
+  ["redirects were blocked, which are failures", { failures: [failure("blocked", 11, { status: 302 })] }, null],
+  [
+    "a threshold expects blocked requests",
+    { failures: [failure("blocked", 11)], thresholds: [held("http_req_failed", "rate<0.5")] },
+    null,
+  ],
+  [
+    "a default threshold was crossed",
+    { thresholds: [crossed("http_req_failed", "rate<0.01", { default: true })], requests: requests(500) },
+    "default threshold",
+    "target",
+    99,
+  ],
+  [
+    "a test that went wrong does not blame its target",
+    { ...SHARED, thresholds: [crossed("checks", "rate>0.99", { default: true })] },
+    "packages shared",
+    "test",
+    111,
+  ],
+  ["a locustfile set an exit code", { exitCodeOfTest: 3 }, "exit code", "target", 3],
+  ["it chose a code that usually means incomplete", { exitCodeOfTest: 111 }, "exit code", "target", 111, "FAILED"],
+  ["over 1 % of the iterations threw", ended({ exception: 11 }), "iterations failed", "target", 99],
+  ["1 % of the iterations threw", ended({ exception: 10 }), null],
+  ["captures ended over 1 %", ended({ failed: 11 }), "iterations failed", "target", 99],
+  ["failed requests, which are judged, ended them", { ...ended({ failed: 15 }), requests: requests(5) }, null],
+  [
+    "a threshold allows exceptions",
+    { ...ended({ exception: 50 }), thresholds: [held("iteration_failed", "rate<0.1")] },
+    null,
+  ],
+  [
+    "a small class of users always threw",
+    { ...ended({ exception: 2 }), throwingFlows: ["Admin"] },
+    "scenario failed",
+    "target",
+    99,
+  ],
+  ["over 1 % of a script's streams failed", ofScript(11), "not counted", "target", 99],
+  ["1 % of a script's streams failed", ofScript(10), null],
+  ["a threshold on checks judges a script's streams", { ...ofScript(500), ...ON_CHECKS }, null],
+  ["over 1 % of the streams sent errors", { failures: [failure("error_event", 11)] }, "error events", "target", 99],
+  ["1 % of the streams sent errors", { failures: [failure("error_event", 10)] }, null],
+  ["maxVUs dropped over 1 %", dropping({ max_vus: 11 }), "limited by the plan", "load", 111],
+  ["maxVUs dropped 1 %", dropping({ max_vus: 10 }), null],
+  [
+    "over 1 % is missing for three reasons",
+    dropping({ max_duration: 4, late: 4 }, 3),
+    "limited by the plan",
+    "load",
+    111,
+  ],
+  [
+    "a threshold allows drops",
+    { ...dropping({ max_vus: 500 }), thresholds: [held("dropped_iterations", "count<999")] },
+    null,
+  ],
+  [
+    "a threshold allows the drops of that scenario",
+    { ...dropping({ max_vus: 500 }), thresholds: [held("dropped_iterations{scenario:a}", "count<999")] },
+    null,
+  ],
+  [
+    "a threshold allows only the drops of another scenario",
+    { ...dropping({ max_vus: 500 }), thresholds: [held("dropped_iterations{scenario:b}", "count<999")] },
+    "limited by the plan",
+    "load",
+    111,
+  ],
+  ["no request was sent", { requests: requests(0, { total: 0, bytesReceived: 0 }) }, "untested", "load", 111],
+  ["most requests got no answer", { requests: requests(0, { unanswered: 1001 }) }, "untested", "target", 111],
+  [
+    "a threshold had no data",
+    { thresholds: [empty("http_req_duration{name:pay}", "p(95)<9")] },
+    "no data",
+    "thresholds",
+    111,
+  ],
+  ["a count held at 0", { thresholds: [held("http_reqs{status:500}", "count<1", { noData: true })] }, null],
+  ["a threshold without data only warns", { thresholds: [empty("m", "max<1", { level: "warn" })] }, null],
+  ["thresholds without data hold for any value", { thresholds: [empty("m", "max >= 0"), empty("r", "rate<=1")] }, null],
+];
+
+const WORDS = { 0: "PASSED", 111: "INCOMPLETE" };
+
+for (const [name, change, topic, claim = undefined, code = 0, word = WORDS[code] ?? "FAILED"] of CASES)
+  test(`${word}: ${name}`, () => {
+    const summary = readSummary(JSON.stringify(judged(change)), "summary.json");
+    const { result, exitCode, findings } = summary.outcome;
+    const deciding = findings.find((one) => one.claim !== null);
+    assert.deepEqual(
+      [result, exitCode, deciding?.topic ?? null, deciding?.claim],
+      [word.toLowerCase(), code, topic, claim],
+    );
+    assert.equal(lenientExitCode(summary), 0, "the other tools keep their exit code");
+    for (const report of [summaryText(summary), markdown(summary), summaryPage(summary)])
+      assert.equal(/\b(PASSED|FAILED|INCOMPLETE)\b/.exec(report)[1], word);
+    assert.equal(junit(summary).includes("<failure"), word !== "PASSED");
+    assert.equal(judged({ ...change, state: "stopped" }).outcome.exitCode, 105, "a stop comes first");
+  });
+
+test("every strict rule has a case", () => {
+  const topics = new Set(DENIALS.filter(({ strict }) => strict).map(({ topic }) => topic));
+  assert.deepEqual([...topics.difference(new Set(CASES.map(([, , topic]) => topic)))], []);
+});
+
+test("the first line names what has decided the run, and nothing that has not", () => {
+  const around = {
+    requests: requests(5),
+    errors: [],
+    checks: { "is whole": { passes: 80, fails: 20 } },
+    failures: [
+      failure("check", 20, { name: "/product", reason: "is whole" }),
+      failure("status", 5, { status: 401, reason: "" }),
+    ],
+    timeline: [
+      { kind: "slow", side: "target", atSeconds: 3, seconds: 4 },
+      { kind: "agent_lost", side: "generator", atSeconds: 9, seconds: 1, names: ["b"] },
+    ],
+  };
+  for (const [metric, rest] of [
+    ["checks", /^the check "is whole" failed 20 times at \/product$/],
+    ["http_req_failed{name:pay}", /^5 of 1000 requests failed, most often with status 401$/],
+    ["http_req_waiting", /^the target was slow for 4s, starting at 3s$/],
+  ]) {
+    const { headline } = judged({ ...around, thresholds: [crossed(metric, "rate<0.1")] }).outcome;
+    assert.match(headline.split("; ").slice(1).join("; "), rest);
+  }
+});
+
+test("one line says how to replace a default threshold that has decided the run", () => {
+  const summary = judged({ thresholds: [crossed("checks", "rate>0.99", { default: true })] });
+  for (const report of [summaryText(summary), markdown(summary), summaryPage(summary), junit(summary)])
+    assert.match(report.replace(/\s+/g, " "), /set your own, as in --threshold \S*checks=rate/);
+});
+
+test("reports print the stored outcome, and do not judge again", () => {
+  const { outcome } = judged({});
+  const summary = readSummary(JSON.stringify({ ...judged(SHARED), outcome }), "summary.json");
+  assert.match(summaryText(summary), /^PASSED: the default thresholds held; 1000 requests, none failed\n/);
+});
