@@ -385,7 +385,7 @@ export const THRESHOLD_RESULT = v.object({
   windowSeconds: optional(amount),
   /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level: optional(v.literal("warn")),
-  /** Set if the test has no such threshold of its own. It judges what the test's own thresholds do not select. */
+  /** Set for a default threshold. Beside thresholds of the test's own, it is listed only if it is crossed. */
   default: flag,
 });
 

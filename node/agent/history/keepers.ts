@@ -129,8 +129,8 @@ export class Keepers {
     copies: readonly Copy[],
     read: (copy: Copy) => Promise<Uint8Array | null>,
   ): Promise<string | null> {
-    const offered = copies.map(({ run, publishedAtMs, revision, sizeBytes, isSuperseded }) => {
-      return { run, publishedAtMs, revision, sizeBytes, isSuperseded };
+    const offered = copies.map(({ run, publishedAtMs, revision, sizeBytes, isSuperseded, baselineOf }) => {
+      return { run, publishedAtMs, revision, sizeBytes, isSuperseded, ...(baselineOf !== undefined && { baselineOf }) };
     });
     const response = await this.#call(keeper, { kind: "offer", copies: offered });
     const wanted = new Set(response.wanted);

@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/p
 import { join } from "node:path";
 import { fileReason } from "../../common/file-errors.ts";
 import { MAX_CALL_BYTES } from "../../mesh/network.ts";
+import { KEPT_BASELINES } from "../../summary/comparing/last-runs.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import {
@@ -139,12 +140,20 @@ export class Store {
     return sizeBytes <= Math.min(MAX_FILE_BYTES, this.#config.maxBytes);
   }
 
-  /** Returns the newest runs that are within both limits. */
+  /**
+   * Returns the newest baselines of each test, and the newest other runs that are within both limits. Baselines do not
+   * count towards the number of runs and come first for the size, or a gate would lose them to other people's runs.
+   */
   #retained<T extends Copy>(newestFirst: readonly T[]): T[] {
+    const all = newestFirst.filter((copy) => this.#fits(copy));
+    const byTest = Map.groupBy(all, ({ baselineOf }) => baselineOf);
+    byTest.delete(undefined);
+    const kept = new Set(byTest.values().flatMap((copies) => copies.slice(0, KEPT_BASELINES)));
+    const { baselines = [], others = [] } = Object.groupBy(all, (copy) => (kept.has(copy) ? "baselines" : "others"));
     let totalBytes = 0;
-    return newestFirst
-      .filter((copy) => this.#fits(copy))
-      .filter(({ sizeBytes }, i) => i < this.#config.maxRuns && (totalBytes += sizeBytes) <= this.#config.maxBytes);
+    return [...baselines, ...others.slice(0, this.#config.maxRuns)].filter(
+      ({ sizeBytes }) => (totalBytes += sizeBytes) <= this.#config.maxBytes,
+    );
   }
 
   async #scan(): Promise<Entry[]> {

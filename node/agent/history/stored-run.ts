@@ -5,6 +5,7 @@ import * as v from "valibot";
 import { STORED_SUMMARY } from "../../common/summary-schema.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { baselineKeyOf } from "../../summary/comparing/last-runs.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { trendOf } from "../../summary/metrics.ts";
@@ -52,6 +53,8 @@ export const COPY = v.object({
   sizeBytes: whole,
   /** This is true if a later run has taken the same id. */
   isSuperseded: v.boolean(),
+  /** Set if the run is a baseline. It is the same for the baselines of one test. */
+  baselineOf: v.exactOptional(id),
 });
 export type Copy = v.InferOutput<typeof COPY>;
 
@@ -134,7 +137,9 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
     failed: requests.failed,
     p95: trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0,
   };
-  return { run, publishedAtMs, revision, sizeBytes, isSuperseded: false, view };
+  const key = baselineKeyOf(summary);
+  const role = key !== null && { baselineOf: createHash("sha256").update(key).digest("hex").slice(0, 16) };
+  return { run, publishedAtMs, revision, sizeBytes, isSuperseded: false, ...role, view };
 }
 
 /** Returns `ID~TIME`, which identifies exactly one run even after a later run has reused the id. */

@@ -21,6 +21,7 @@ import { queriedMetricsOf } from "../../plan/syntax/observe.ts";
 import { CALL_METRICS, GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
+import type { RateSeconds } from "./counted-time.ts";
 import { histogramOf } from "./histograms.ts";
 import type { Merged } from "./merge-reports.ts";
 import {
@@ -127,7 +128,7 @@ export function durationsOf(requests: Summary["requests"]): SketchData | undefin
 }
 
 /** Returns the built-in trends, then the custom metrics, and then a sub-metric for each threshold that has tags. */
-export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Summary["metrics"] {
+export function metricsOf({ readings }: Merged, plan: Plan, secondsOf: RateSeconds): Summary["metrics"] {
   const [{ countsAsK6 }, thresholds] = [plan, subMetricsOf(plan)];
   const isListed = (metric: string): boolean => {
     if (!LISTED_WITH_DATA.has(metric) || thresholds.some((one) => one.metric === metric)) return true;
@@ -161,7 +162,7 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
       if (reading === undefined && type === "gauge") return [[selectorOf(selector), { ...UNSET_GAUGE, ...queried }]];
       if (reading === undefined) return [];
       const unit = type !== "rate" && timeMetricsOf(plan).includes(selector.metric) && ({ isTime: true } as const);
-      const metric = metricOf(readings.quantileFor(source), reading, seconds, stats);
+      const metric = metricOf(readings.quantileFor(source), reading, secondsOf(selector.tags), stats);
       return [[selectorOf(selector), { ...metric, ...queried, ...unit }]];
     }),
   );

@@ -33,7 +33,7 @@ import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
-import { countedMsOf, scenarioMsOf } from "./counted-time.ts";
+import { countedMsOf, type RateSeconds, rateSecondsOf, scenarioMsOf } from "./counted-time.ts";
 import { defaultThresholdsOf, unjudgedOf } from "./default-thresholds.ts";
 import {
   exceptionsIn,
@@ -121,11 +121,11 @@ export function summarise(
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
-  const seconds = Math.max(0, clock.countedMs - (plan.warmUpMs ?? 0)) / 1000;
+  const secondsOf = rateSecondsIn(plan, merged, clock, plan.warmUpMs);
   const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
-  const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
-  const thresholds = thresholdsOf(record, evidence);
+  const evidence = { merged, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
+  const thresholds = thresholdsOf(record, evidence, secondsOf);
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
@@ -157,7 +157,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    ...measurementsOf(plan, merged, seconds, clock.countedMs / 1000),
+    ...measurementsOf(plan, merged, secondsOf, clock),
     scenarios,
     ...breakdownOf(merged, plan, clock),
     ...observedOf(merged, plan),
@@ -174,11 +174,19 @@ export function summarise(
   };
 }
 
-function thresholdsOf({ spec, control: { crossing } }: RunRecord, evidence: ThresholdInput): Summary["thresholds"] {
+function thresholdsOf(
+  { spec, control: { crossing } }: RunRecord,
+  evidence: Omit<ThresholdInput, "seconds">,
+  secondsOf: RateSeconds,
+): Summary["thresholds"] {
   const own = spec.plan.thresholds.map((threshold, index) =>
-    index === crossing?.threshold ? crossedInWindow(threshold, crossing) : evaluateThreshold(threshold, evidence),
+    index === crossing?.threshold
+      ? crossedInWindow(threshold, crossing)
+      : evaluateThreshold(threshold, { ...evidence, seconds: secondsOf(threshold.tags) }),
   );
-  return [...own, ...defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings)];
+  // Whoever has written thresholds expects to see those, so a default one joins them only when it matters.
+  const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings);
+  return [...own, ...defaults.filter(({ ok }) => !ok || own.length === 0)];
 }
 
 /** Returns whether a stop has cut the run short. A run without a duration has its normal end in a stop. */
@@ -201,16 +209,16 @@ function timesOf(
 function measurementsOf(
   plan: Plan,
   merged: Merged,
-  seconds: number,
-  wholeSeconds: number,
+  secondsOf: RateSeconds,
+  clock: Clock,
 ): Pick<Summary, "requests" | "packages" | "distribution" | "responseTimes" | "warmUp" | "wholeRun" | "metrics"> {
   return {
     ...packagesOf(merged),
-    requests: requestsOf(merged, seconds),
+    requests: requestsOf(merged, secondsOf({})),
     ...distributionOf(merged),
     ...warmUpOf(plan, merged),
-    ...wholeRunOf(plan, merged, wholeSeconds),
-    metrics: metricsOf(merged, plan, seconds),
+    ...wholeRunOf(plan, merged, clock),
+    metrics: metricsOf(merged, plan, secondsOf),
   };
 }
 
@@ -222,13 +230,14 @@ function warmUpOf({ warmUpMs }: Plan, { readings, wholeReadings, scenarios }: Me
   return { warmUp: { seconds: warmUpMs / 1000, requests: early("count"), failed: early("failed"), iterations } };
 }
 
-function wholeRunOf(plan: Plan, measured: Merged, seconds: number): Pick<Summary, "wholeRun"> {
+function wholeRunOf(plan: Plan, measured: Merged, clock: Clock): Pick<Summary, "wholeRun"> {
   if (plan.warmUpMs === undefined) return {};
   const merged = { ...measured, readings: measured.wholeReadings() };
+  const secondsOf = rateSecondsIn(plan, measured, clock);
   return {
     wholeRun: {
-      requests: requestsOf(merged, seconds),
-      metrics: metricsOf(merged, plan, seconds),
+      requests: requestsOf(merged, secondsOf({})),
+      metrics: metricsOf(merged, plan, secondsOf),
       checks: checksOf(merged),
       ...checksByGroupOf(merged),
       ...groupsOf(merged),
@@ -436,9 +445,18 @@ function ownRateOf(
   merged: Merged,
   clock: Clock,
 ): { seconds: number; rate: number } {
-  const isDone = clock.isFinal || progressOf(scenario, totals, clock) === 1;
-  const seconds = scenarioMsOf(merged.readings, scenario, isDone, clock.elapsedMs) / 1000;
+  const seconds = lengthMsOf(scenario, totals, merged, clock) / 1000;
   return { seconds: round(seconds), rate: seconds === 0 ? 0 : round(totals.started / seconds) };
+}
+
+function lengthMsOf(scenario: Scenario, totals: ScenarioTotals, { readings }: Merged, clock: Clock): number {
+  const isDone = clock.isFinal || progressOf(scenario, totals, clock) === 1;
+  return scenarioMsOf(readings, scenario, isDone, clock.elapsedMs);
+}
+
+function rateSecondsIn(plan: Plan, merged: Merged, clock: Clock, warmUpMs = 0): RateSeconds {
+  const lengthsMs = merged.scenarios.map(({ scenario, totals }) => lengthMsOf(scenario, totals, merged, clock));
+  return rateSecondsOf(plan, merged.readings, lengthsMs, clock.elapsedMs, warmUpMs);
 }
 
 function maxVusOf({ executor }: Scenario): { maxVUs?: number } {

@@ -13,7 +13,7 @@ import { countOf, type Quantile, type Reading, type Readings, type RequestSeries
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
   readonly merged: Merged;
-  /** The duration of the run so far, in seconds. */
+  /** The time so far by which the threshold's count is divided, in seconds. */
   readonly seconds: number;
   /**
    * The fraction of the true counts that has certainly been reported. It is below 1 during a run, because reports lag,

@@ -29,6 +29,16 @@ function roleOf(summary: Summary): Role {
   return result === "passed" ? "baseline" : "unjudged";
 }
 
+/** A history keeps this many baselines of each test, however many other runs it has. */
+export const KEPT_BASELINES = KEPT.baseline;
+
+/** Returns a text that is the same for the baselines of one test and load, or null if the run is no baseline. */
+export function baselineKeyOf(summary: Summary): string | null {
+  const { plan, baseline, accepted, scenarios } = summary;
+  if ((baseline ?? accepted) === undefined || !["baseline", "unjudged"].includes(roleOf(summary))) return null;
+  return JSON.stringify([plan, baseline?.source?.[0], Object.values(scenarios).map(({ loadId }) => loadId)]);
+}
+
 /** Collects the earlier runs that can matter to the verdict of one run, and judges it by them. */
 export class LastRuns {
   readonly #summary: Summary;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { Store } from "../../../node/agent/history/store.ts";
 import { entryOf, readStoredRun } from "../../../node/agent/history/stored-run.ts";
+import { withOutcome } from "../../../node/summary/judging/judge.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { storedRun } from "./runs.ts";
 
@@ -28,6 +29,25 @@ test("the oldest runs are removed beyond the count or the size, and are not want
       ["d"],
     );
   }
+});
+
+test("other runs never evict a test's baselines, of which the last twenty are kept", async () => {
+  const gate = (plan, atMs, result = "passed") => {
+    const stored = JSON.parse(storedRun(`${plan}${atMs}`, atMs));
+    const summary = withOutcome({ ...stored.summary, plan, thresholds: [] });
+    const baseline = { result, runs: [], worse: [], notes: [] };
+    return Buffer.from(JSON.stringify({ ...stored, summary, judgement: { baseline, outcome: summary.outcome } }));
+  };
+  const { store, names } = storeIn(undefined, { maxRuns: 2 });
+  await store.put(gate("shop", 1));
+  await store.put(gate("shop", 2, "failed"));
+  for (let atMs = 10; atMs < 33; atMs++) await store.put(gate("api", atMs));
+  for (const atMs of [40, 41, 42]) await store.put(storedRun(`other${atMs}`, atMs));
+  const ofApi = Array.from({ length: 20 }, (_, i) => `api${32 - i}`);
+  assert.deepEqual(await names(), ["other42", "other41", ...ofApi, "shop1"]);
+  const small = storeIn(undefined, { maxBytes: gate("shop", 1).length + 100 });
+  for (const bytes of [gate("shop", 1), storedRun("other", 2)]) await small.store.put(bytes);
+  assert.deepEqual(await small.names(), ["shop1"]);
 });
 
 test("agents that write into one directory at once keep only the most complete copy", async () => {

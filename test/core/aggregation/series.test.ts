@@ -219,7 +219,7 @@ describe("the summary of series", () => {
         [own(summary.steps).requests, own(summary.checks).passes, own(summary.metrics).count],
         [1, 1, 2],
       );
-      assert.deepEqual([ownThresholds(summary).map(({ value }) => value), summary.failures], [[2, 1], []]);
+      assert.deepEqual([summary.thresholds.map(({ value }) => value), summary.failures], [[2, 1], []]);
     });
   }
 });

@@ -107,6 +107,7 @@ export async function loadScript(
       timeMetrics,
       packages: bundle.packages,
       sourcesHash,
+      isOfK6Command: flags.k6 !== undefined,
       ...withRows,
     };
     const loaded = planOf(file, parts, warnOf);

@@ -26,6 +26,8 @@ export interface ScriptParts {
   readonly packages?: PackageBundle | undefined;
   /** Set if agents publish the script. They recognise its run by this hash (node/agent/own-script.ts). */
   readonly sourcesHash?: string | undefined;
+  /** True under `loadswarm k6`, whose exit code must be the one that k6 would give. */
+  readonly isOfK6Command?: boolean;
 }
 
 export interface ScriptDocument {
@@ -66,6 +68,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       ...visible,
       certificatesByHost,
       rampsAsK6: hasRamp(scenarios) || undefined,
+      ratesAsK6: (parts.isOfK6Command && selectsScenario(thresholds)) || undefined,
       hasRenew: (own.mayRenew && functions.includes("renew")) || undefined,
       timeMetrics: parts.timeMetrics.length > 0 ? parts.timeMetrics : undefined,
       ...optionsOfPackages(parts.packages),
@@ -76,6 +79,10 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   const { renewEvery } = own;
   const document = { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds, renewEvery };
   return { document, blobs };
+}
+
+function selectsScenario(thresholds: Entries = {}): boolean {
+  return Object.keys(thresholds).some((selector) => /[{,]\s*scenario\s*:/.test(selector));
 }
 
 /**
