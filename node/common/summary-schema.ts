@@ -385,6 +385,8 @@ export const THRESHOLD_RESULT = v.object({
   windowSeconds: optional(amount),
   /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level: optional(v.literal("warn")),
+  /** Set for a condition of Artillery's `ensure` that is an expression. Its value is 1 if it is met, and otherwise 0. */
+  isCondition: flag,
   /** Set for a default threshold. Beside thresholds of the test's own, it is listed only if it is crossed. */
   default: flag,
 });

@@ -212,6 +212,7 @@ export function thresholdValue(
 /** Formats a threshold's measured value. A counter that matched no sample is shown as "no data" instead of 0. */
 export function measuredText(result: ThresholdResult, summary: Summary): string {
   const { metric, expression, value, noData, windowSeconds } = result;
+  if (result.isCondition && value !== null) return value === 1 ? "met" : "not met";
   const window = windowSeconds === undefined ? "" : ` in the last ${duration(1000 * windowSeconds)}`;
   return thresholdValue(metric, expression, noData ? null : value, summary) + window;
 }

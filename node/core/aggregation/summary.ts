@@ -125,9 +125,10 @@ export function summarise(
   const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
-  const thresholds = thresholdsOf(record, evidence, secondsOf);
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
+  const ofTool = toolFieldsOf?.(merged, plan, clock.isFinal ? { seconds: secondsOf({}), iterations } : null);
+  const thresholds = thresholdsOf(record, evidence, secondsOf, ofTool?.thresholds);
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
   const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, members);
@@ -167,7 +168,7 @@ export function summarise(
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
-    ...toolFieldsOf?.(merged, plan),
+    ...ofTool,
     thresholds,
     ...timeSeries,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
@@ -178,6 +179,7 @@ function thresholdsOf(
   { spec, control: { crossing } }: RunRecord,
   evidence: Omit<ThresholdInput, "seconds">,
   secondsOf: RateSeconds,
+  ofTool: Summary["thresholds"] = [],
 ): Summary["thresholds"] {
   const own = spec.plan.thresholds.map((threshold, index) =>
     index === crossing?.threshold
@@ -186,7 +188,7 @@ function thresholdsOf(
   );
   // Whoever has written thresholds expects to see those, so a default one joins them only when it matters.
   const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings);
-  return [...own, ...defaults.filter(({ ok }) => !ok || own.length === 0)];
+  return [...own, ...ofTool, ...defaults.filter(({ ok }) => !ok || own.length + ofTool.length === 0)];
 }
 
 /** Returns whether a stop has cut the run short. A run without a duration has its normal end in a stop. */

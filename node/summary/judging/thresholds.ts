@@ -57,7 +57,8 @@ export function withoutData(summary: Summary): Reason[] {
   }));
 }
 
-function subjectsOf({ metric }: ThresholdResult): Subject[] {
+function subjectsOf({ metric, isCondition }: ThresholdResult): Subject[] {
+  if (isCondition) return ["failures", "unknown"];
   const name = baseName(metric);
   if (name === "checks") return ["checks"];
   if (name === "iteration_failed") return ["failures", "checks"];

@@ -40,7 +40,7 @@ export function markedThresholds(
   const { shown, leftOut } = select(byGravity(listed), limit);
   const marked = shown.map((result) => {
     const { ok, metric, expression } = result;
-    const actual = `${aggregatorOf(expression)}=${measuredText(result, summary)}`;
+    const actual = (result.isCondition ? "" : `${aggregatorOf(expression)}=`) + measuredText(result, summary);
     const mark = lacksData(result) ? "?" : ok ? held : isFailing(result) ? style.bad("✗") : style.warn("!");
     return {
       mark,

@@ -1,10 +1,11 @@
-// Builds the part of the summary from which `loadswarm artillery` makes Artillery's report.
+// Builds the part of the summary from which `loadswarm artillery` makes Artillery's report, and judges the file's conditions.
 
 import type { Merged } from "../../core/aggregation/merge-reports.ts";
 import { countOf, type Readings, type RequestSeries, sketchOf } from "../../core/aggregation/readings.ts";
 import { tagOf } from "../../core/aggregation/series-table.ts";
 import { sum } from "../../core/aggregation/sums.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { ToolFields } from "../../core/aggregation/tools.ts";
+import type { Summary, ThresholdResult } from "../../core/summary-type.ts";
 import {
   ARTILLERY_ENDPOINT,
   ARTILLERY_NAME,
@@ -14,9 +15,41 @@ import {
 import { type Counter, GROUP_DURATION, type Trend } from "../../metrics/series/series.ts";
 import { TREND_BUCKET_OF_ONE } from "../../metrics/series/trend.ts";
 import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
+import { mapOf } from "./plan/values.ts";
+import { resultsOf } from "./runtime/conditions.ts";
+import { periodOf } from "./runtime/period.ts";
+
+/** A statistic of a histogram has no value without samples, whereas a counter that never counted is 0. */
+const STATISTIC = /\.(?:p\d{2,3}|min|max|median|mean)$/;
 
 /** Returns `{}` unless the run is of an Artillery file. */
-export function artilleryOf({ readings, wholeReadings }: Merged): Pick<Summary, "artillery" | "artilleryAfterWarmUp"> {
+export const artilleryOf: ToolFields = (merged, plan, ended) => {
+  const fields = totalsIn(merged);
+  const { conditions } = k6OptionsOf(plan);
+  if (ended === null || !Array.isArray(conditions)) return fields;
+  const { counters = {}, rates = {}, histograms = {} } = fields.artilleryAfterWarmUp ?? fields.artillery ?? {};
+  const { dropped, lost } = ended.iterations;
+  const all = { ...counters, "vusers.skipped": lost + sum(Object.values(dropped)) };
+  // The plan comes from a user, so its conditions may have any form.
+  const checks = conditions.map(mapOf).map(({ text, expression, isStrict }) => {
+    return { text: String(text), expression: String(expression), isStrict: isStrict !== false };
+  });
+  const period = periodOf({ counters: all, rates, histograms }, 0, 1000 * ended.seconds);
+  const thresholds = resultsOf(checks, period, (name) => (STATISTIC.test(name) ? undefined : 0)).map(
+    ({ text, isMet, isStrict, lacksData }): ThresholdResult => ({
+      metric: "ensure",
+      expression: text,
+      ok: isMet || lacksData,
+      value: lacksData ? null : Number(isMet),
+      isCondition: true,
+      ...(!isStrict && { level: "warn" }),
+    }),
+  );
+  return { ...fields, thresholds };
+};
+
+function totalsIn({ readings, wholeReadings }: Merged): Pick<Summary, "artillery" | "artilleryAfterWarmUp"> {
   const whole = wholeReadings();
   const isOfScript = whole.tableOf(ARTILLERY_SERIES.counter).all.length > 0;
   const taggedIn = ({ requests }: Readings) => requests.all.filter((row) => tagOf(row, ARTILLERY_ENDPOINT) !== "");

@@ -1,4 +1,4 @@
-// Judges a run as Artillery's ensure plugin does, by expressions on the metrics of its report.
+// Reads the checks of Artillery's ensure plugin as Artillery does.
 
 import { warn } from "../../../cli/warnings.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
@@ -6,15 +6,8 @@ import type { Io } from "../../../common/io.ts";
 import { ENSURE_KEYS, OLDER_KEYS } from "../loader/ensure.ts";
 import { setting } from "../loader/templates.ts";
 import { listOf, mapOf } from "../plan/values.ts";
-import { compileExpression } from "../runtime/expression.ts";
-import { apdexOf, type Period, type Result } from "./report.ts";
+import { type Check, quotedName } from "../runtime/conditions.ts";
 import type { TestFile } from "./totals.ts";
-
-export interface Check {
-  readonly text: string;
-  readonly expression: string;
-  readonly isStrict: boolean;
-}
 
 /** @throws LoadswarmError PLAN_INVALID if a check uses an environment variable that is not set */
 export function checksOf({ values, env }: Omit<TestFile, "plan">, io: Io): Check[] {
@@ -29,7 +22,7 @@ export function checksOf({ values, env }: Omit<TestFile, "plan">, io: Io): Check
     if (!ENSURE_KEYS.includes(key)) warn(`ensure.${key} has no effect, as under Artillery`, io);
   const below = (name: string, bound: unknown, shown = name): Check => ({
     text: `${shown} < ${bound}`,
-    expression: `${quoted(name)} < ${bound}`,
+    expression: `${quotedName(name)} < ${bound}`,
     isStrict: true,
   });
   const errorRate = `(vusers.created - vusers.completed) / vusers.created * 100 <= ${Number(maxErrorRate)}`;
@@ -57,40 +50,4 @@ export function checksOf({ values, env }: Omit<TestFile, "plan">, io: Io): Check
   if (unset !== undefined)
     throw new LoadswarmError("PLAN_INVALID", `ensure needs the environment variable ${unset}`, "Set it.");
   return checks;
-}
-
-function quoted(name: string): string {
-  return `'${name.replace(/['\\]/g, "\\$&")}'`;
-}
-
-/** As under Artillery, a metric that was never recorded has no value, so a comparison with it fails. */
-export function resultsOf(checks: readonly Check[], aggregate: Period): Result[] {
-  const statistics = Object.entries(aggregate.summaries).flatMap(([name, all]) =>
-    Object.entries(all).map(([key, value]) => [`${name}.${key}`, value] as const),
-  );
-  const values = new Map([
-    ["apdex", apdexOf(aggregate)],
-    ...Object.entries({ ...aggregate.counters, ...aggregate.rates }),
-    ...statistics,
-  ]);
-  // Metric names may contain spaces and operators, so quote the known names before parsing, longest first.
-  const names = [...values.keys()]
-    .filter(Boolean)
-    .sort((a, b) => b.length - a.length)
-    .map(RegExp.escape);
-  const known = new RegExp(String.raw`'(?:[^'\\]|\\.)*'|(?<![\w.])(?:${names.join("|")})(?![\w.])`, "g");
-  return checks.map(({ text, expression, isStrict }) => {
-    const missing: string[] = [];
-    try {
-      const compiled = compileExpression(expression.replace(known, (name) => (values.has(name) ? quoted(name) : name)));
-      const isMet = compiled((name) => values.get(name) ?? void missing.push(name)) === 1;
-      return { isMet, isStrict, text: isMet || missing.length === 0 ? text : `${text} (the run has no ${missing[0]})` };
-    } catch (error) {
-      return {
-        isMet: false,
-        isStrict,
-        text: `${text} (it is not valid or names a missing metric: ${(error as Error).message})`,
-      };
-    }
-  });
 }

@@ -12,8 +12,8 @@ import type { SeriesPoint, StoredSummary, Summary, Trend } from "../../../core/s
 import { readText } from "../../../loader/files/plan-file.ts";
 import { summaryPage } from "../../../summary/rendering/page.ts";
 import { upgraded } from "../../../summary/upgrade.ts";
+import { PERIOD_MS } from "../runtime/period.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
-import { PERIOD_MS } from "./report.ts";
 
 /** The report of a 24-hour run with a hundred endpoints stays below this size. */
 const MAX_REPORT_BYTES = 500 * 2 ** 20;

@@ -28,9 +28,11 @@ import { asWholeRun, hasOnlyWarmedUp, countedSecondsOf, measuredIterations } fro
 import type { ArtilleryFlags } from "../flags.ts";
 import { modulesAmong, needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
-import { type Check, checksOf, resultsOf } from "./ensure.ts";
+import { type Check, resultsOf } from "../runtime/conditions.ts";
+import { periodOf } from "../runtime/period.ts";
+import { checksOf } from "./ensure.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
-import { periodOf, Periods, reportText } from "./report.ts";
+import { Periods, reportText } from "./report.ts";
 import { type TestFile, totalsOf } from "./totals.ts";
 
 export async function run({ given, positionals }: PeerArguments, destination: Destination, bare: Io): Promise<number> {

@@ -1,7 +1,8 @@
-// Converts the checks of Artillery's ensure plugin to thresholds.
+// Converts the checks of Artillery's ensure plugin to thresholds. The agents evaluate the others as expressions.
 
 import { customMetricName } from "../plan/names.ts";
 import { type Values, listOf, mapOf, numberOf, quoted } from "../plan/values.ts";
+import { type Check, quotedName } from "../runtime/conditions.ts";
 import type { Place } from "./notes.ts";
 
 const STATISTICS: Readonly<Record<string, string>> = { min: "min", max: "max", median: "med", mean: "avg" };
@@ -38,6 +39,8 @@ export interface Bound {
   readonly bound: number;
   readonly isStrict: boolean;
   readonly at: Place;
+  /** The whole condition, if it is more than one comparison of a metric with a number. */
+  readonly expression?: string;
 }
 
 export function boundsOf(ensure: Values, at: Place): Bound[] {
@@ -46,7 +49,7 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
   const bounds: Bound[] = [];
   const add = (name: string, comparison: string, written: unknown, place: Place, isStrict = true): void => {
     const bound = numberOf(written);
-    if (bound === null) place.note("is not checked, because its bound is not a number; write it as one");
+    if (bound === null) place.refuseRun("cannot be checked, because its bound is not a number; write it as one");
     else bounds.push({ name, comparison, bound, isStrict, at: place });
   };
   for (const [i, each] of listOf(thresholds).entries())
@@ -58,7 +61,14 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
       .split(/\sand\s/)
       .map((term) => TERM.exec(term.trim().replace(/^\((.*)\)$/, "$1")));
     if (terms.includes(null) || /\sor\s/.test(String(expression)))
-      place.note('is not checked: only comparisons of a metric with a number, joined by "and", become thresholds');
+      bounds.push({
+        name: "",
+        comparison: "",
+        bound: 0,
+        isStrict: strict !== false,
+        at: place,
+        expression: String(expression),
+      });
     else for (const term of terms) add(term![1]!, term![2]!, term![3], place, strict !== false);
   }
   for (const key of OLDER_KEYS)
@@ -73,7 +83,10 @@ export function endpointOf({ name }: Bound): string | null {
   return timed ?? counted ?? null;
 }
 
-/** `users` is the planned number of users. `endpoints` are the endpoint tags that the plan's requests have. */
+/**
+ * `users` is the planned number of users. `endpoints` are the endpoint tags that the plan's requests have. `custom` is given
+ * for a file that runs as a script, and collects the conditions that no threshold can express.
+ */
 export function thresholdsOf(
   bounds: readonly Bound[],
   users: number | null,
@@ -83,14 +96,11 @@ export function thresholdsOf(
   const thresholds: Record<string, unknown[]> = {};
   for (const bound of bounds) {
     const endpoint = endpointOf(bound);
-    const found =
-      endpoint === null || endpoints.has(endpoint)
-        ? (thresholdOf(bound, users) ?? custom?.thresholdOf(bound) ?? null)
-        : null;
-    if (found === null)
-      bound.at.note(
-        `is not checked, because the plan has no metric like ${bound.name}; write a threshold in its place`,
-      );
+    const isSimple = bound.expression === undefined && (endpoint === null || endpoints.has(endpoint));
+    const found = isSimple ? (thresholdOf(bound, users) ?? custom?.thresholdOf(bound) ?? null) : null;
+    if (found === null && custom !== undefined) custom.addCondition(bound);
+    else if (found === null)
+      bound.at.noteForPlan("is not checked, because no threshold can express it; write one in its place");
     else {
       const [metric, threshold] = found;
       (thresholds[metric] ??= bound.at.gives([])).push(bound.isStrict ? threshold : { threshold, level: "warn" });
@@ -134,11 +144,21 @@ function aggregationOf(statistic: string): string {
 /** Builds thresholds on the metrics that a processor emits, and collects those metrics in `types` for the plan. */
 export class CustomMetrics {
   readonly types: Record<string, "counter" | "trend"> = {};
+  readonly conditions: Check[] = [];
   readonly #rates: ReadonlySet<string>;
 
   /** Searches the processor's code for the metrics that it emits as rates, as a metric's name does not show its type. */
   constructor(code: string) {
     this.#rates = new Set(Array.from(code.matchAll(/["'`]rate["'`]\s*,\s*["'`]([^"'`]+)/g), ([, name]) => name!));
+  }
+
+  addCondition({ name, comparison, bound, isStrict, expression }: Bound): void {
+    const check = {
+      text: expression ?? `${name} ${comparison} ${bound}`,
+      expression: expression ?? `${quotedName(name)} ${comparison} ${bound}`,
+      isStrict,
+    };
+    this.conditions.push(check);
   }
 
   /** Returns null if the metric is one of Artillery's built-in metrics. */

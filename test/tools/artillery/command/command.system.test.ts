@@ -6,9 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it, mock } from "node:test";
 import { trendBucketOf } from "../../../../node/metrics/series/trend.ts";
-import { checksOf, resultsOf } from "../../../../node/tools/artillery/command/ensure.ts";
+import { checksOf } from "../../../../node/tools/artillery/command/ensure.ts";
 import { QUICK_FLAGS, RUN_FLAGS } from "../../../../node/tools/artillery/command/flags.ts";
-import { periodOf, Periods } from "../../../../node/tools/artillery/command/report.ts";
+import { Periods } from "../../../../node/tools/artillery/command/report.ts";
+import { resultsOf } from "../../../../node/tools/artillery/runtime/conditions.ts";
+import { periodOf } from "../../../../node/tools/artillery/runtime/period.ts";
 import { FakeIo, runCli } from "../../../cli/fake-io.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-artillery-"));

@@ -64,7 +64,7 @@ describe("what cannot keep its meaning is refused with its line", () => {
 describe("what differs is noted with its line", () => {
   for (const [parts, expected] of [
     [{ config: "environments: { load: {} }" }, /:3:3 .*\(load\) with --environment/],
-    [{ config: "plugins: { ensure: { thresholds: [{ apdex: 1 }] } }" }, /:3:\d+ .*is not checked.*apdex/],
+    [{ config: "plugins: { ensure: { thresholds: [{ apdex: 1 }] } }" }, /:3:\d+ .*is not checked/],
     [{ config: "plugins: { ensure: { conditions: [{ expression: a < 1 or b < 1 }] } }" }, /:3:\d+ .*is not checked/],
     [{ config: "defaults: { headers: { Connection: close } }" }, /:3:26 .*sets this header itself/],
     [{ config: "unheardOf: 1" }, /:3:3 config\.unheardOf: has no effect/],

@@ -103,7 +103,8 @@ export async function loadWithProcessor(
     variables: { target: config["target"], ...variables },
     mediaTypes,
   };
-  const options = optionsOfPackages(compiled.packages);
+  const { conditions } = custom;
+  const options = { ...optionsOfPackages(compiled.packages), ...(conditions.length > 0 && { conditions }) };
   const plan = {
     name: nameOf(script.file),
     tls,
