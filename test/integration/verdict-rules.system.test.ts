@@ -100,25 +100,31 @@ ${does === "busy" ? computing : ""}`;
 
 const REFUSED = [104, /must have at least one request/];
 const OVERLOADED = /^INCOMPLETE: .*(lost by the generator|generator did not send|short of CPU|overloaded)/;
+const UNANSWERED = /^FAILED: default threshold http_req_failed .*the target did not answer/;
+const ALL_FAILED =
+  /^FAILED: default threshold http_req_failed rate<0.01 crossed \(100.00%\); (\d+) of \1 requests? failed/;
 /** A cell has the exit code and the last line. `all` stands for the columns that are not named, and null for no test. */
 const ROWS = {
   "a target that hangs": {
     usual: ["k6"],
     test: { path: "hung", seconds: 7 },
-    all: [0, /^INCOMPLETE: the target did not answer/],
-    Locust: [1, /^FAILED: Locust's exit code is 1; .*the target did not answer for \d+s(, starting at [01]s|;)/],
+    all: [0, UNANSWERED],
+    plan: [99, UNANSWERED],
+    Locust: [1, /^FAILED: default threshold .*the target did not answer for \d+s(, starting at [01]s|;)/],
   },
   "a target that hangs for a run too short to call it a timeout": {
     usual: ["plan"],
     test: { path: "hung", seconds: 2 },
-    all: [0, /^INCOMPLETE: the target did not answer/],
+    all: [0, /^(?:INCOMPLETE: |FAILED: default threshold .*)the target did not answer/],
+    plan: [111, /^INCOMPLETE: the target did not answer/],
     Locust: [0, /^INCOMPLETE: no request or iteration ever ended/],
   },
   "a target that is down": {
     usual: ["plan", "Artillery"],
     test: { path: "down" },
-    all: [0, /^INCOMPLETE: (\d+) of \1 requests? failed/],
-    Locust: [1, /^FAILED: .*; (\d+) of \1 requests failed/],
+    all: [0, ALL_FAILED],
+    plan: [99, ALL_FAILED],
+    Locust: [1, ALL_FAILED],
   },
   "no request sent": {
     usual: ["plan", "k6"],
@@ -130,14 +136,14 @@ const ROWS = {
     usual: ["k6", "Locust"],
     test: { does: "throw" },
     plan: null,
-    all: [0, /^INCOMPLETE: every iteration ended with an exception/],
+    all: [0, /^FAILED: every iteration ended with an exception/],
     Locust: [1, /^FAILED: .*every iteration ended with an exception/],
     // JMeter makes a failed sample of the exception.
-    JMeter: [0, /^INCOMPLETE: (\d+) of \1 requests failed/],
+    JMeter: [0, ALL_FAILED],
   },
   "a saturated generator": {
     usual: ["k6"],
-    test: { does: "busy", seconds: 6 },
+    test: { does: "busy", seconds: 6, losesLoad: true },
     all: [111, OVERLOADED],
     Locust: [0, OVERLOADED],
     JMeter: [0, OVERLOADED],
@@ -151,7 +157,7 @@ async function listening(onRequest) {
   return { server: server.unref(), url: `http://127.0.0.1:${server.address().port}` };
 }
 
-async function check(column, { path = "up", does = "get", seconds = 2 }, [code, line], flags, meanwhile) {
+async function check(column, { path = "up", does = "get", seconds = 2, losesLoad }, [code, line], flags, meanwhile) {
   let received = 0;
   const { server, url } = await listening((_, response) => {
     received++;
@@ -164,7 +170,7 @@ async function check(column, { path = "up", does = "get", seconds = 2 }, [code, 
     writeFileSync(join(folder, name), text);
     return join(folder, name);
   };
-  const args = COLUMNS[column]({ write, target, does, seconds, losesLoad: code === 111, hangs: path === "hung" });
+  const args = COLUMNS[column]({ write, target, does, seconds, losesLoad, hangs: path === "hung" });
   if (flags.includes("--to") && args[0] === "run") args[0] = "publish";
   const [{ code: actual, stdout, stderr }] = await Promise.all([
     loadswarm(...args, ...flags),
@@ -202,10 +208,16 @@ describeNightly("an agent that is killed", () => {
     it(column, optionsOf(column), async () => {
       const victim = await start(`victim-${column.toLowerCase()}`, [first.listen]);
       await untilMembers(first.apiUrl, 3, 60_000);
-      await check(column, { seconds: 10 }, LOST, ["--to", first.apiUrl, "--min-agents", "3"], async (received) => {
-        await until("the load arrives", () => received() > 30, 180_000);
-        victim.kill();
-      });
+      await check(
+        column,
+        { seconds: 10, losesLoad: true },
+        LOST,
+        ["--to", first.apiUrl, "--min-agents", "3"],
+        async (received) => {
+          await until("the load arrives", () => received() > 30, 180_000);
+          victim.kill();
+        },
+      );
     });
   }
 });

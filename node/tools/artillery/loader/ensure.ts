@@ -60,7 +60,7 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
     const terms = String(expression)
       .split(/\sand\s/)
       .map((term) => TERM.exec(term.trim().replace(/^\((.*)\)$/, "$1")));
-    if (terms.includes(null) || /\sor\s/.test(String(expression)))
+    if (terms.some((term) => term === null || isArithmetic(term[1]!)) || /\sor\s/.test(String(expression)))
       bounds.push({
         name: "",
         comparison: "",
@@ -75,6 +75,12 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
     if (ensure[key] !== undefined) add(`http.response_time.${key}`, "<", ensure[key], at.below(key));
   if (maxErrorRate !== undefined) add("maxErrorRate", "<=", maxErrorRate, at.below("maxErrorRate"));
   return bounds;
+}
+
+/** The name of an endpoint has a path in it, and a custom metric may have hyphens, so not every sign is an operator. */
+function isArithmetic(name: string): boolean {
+  if (/\s[-+*/%^]\s|^not\s/.test(name)) return true;
+  return !ENDPOINT.test(name) && /[+*/%^()<>=]|-(?:http|vusers|websocket)\./.test(name);
 }
 
 /** Returns the endpoint (a request's name or path) in a metrics-by-endpoint metric name, or null for other metrics. */
