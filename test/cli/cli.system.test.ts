@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { VISIBLE_SPECS } from "../../node/cli/args/destination.ts";
 import { reportError } from "../../node/cli/cli.ts";
+import { upgraded } from "../../node/summary/upgrade.ts";
 import { fullSummary } from "../summary/summaries.ts";
 import { FakeAgent } from "./fake-agent.ts";
 import { FakeIo, runCli } from "./fake-io.ts";
@@ -392,8 +393,7 @@ test("status shows members and runs, and stop lists the runs it stopped", async 
 test("--json - writes exactly the summary to stdout, and --junit writes its file", async (t) => {
   const agent = await new FakeAgent().start(t);
   const { out, err, code } = await runCli(["watch", "--to", agent.url, "--json", "-"]);
-  const { outcome, ...rest } = JSON.parse(out);
-  assert.deepEqual([rest, outcome.result, outcome.exitCode], [fullSummary(), "failed", 99]);
+  assert.deepEqual(JSON.parse(out), upgraded(fullSummary()));
   assert.match(err, /\nFAILED: .*\n$/);
   assert.equal(code, 99);
   const junit = join(folder, "junit.xml");

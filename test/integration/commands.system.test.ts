@@ -87,6 +87,6 @@ it("run starts a plan with the agents that it has, whatever minAgents says", asy
     `{ name: waits, target: "http://127.0.0.1:9", start: { minAgents: 2 }, scenarios: { s: ${scenario} } }`,
   );
   const { code, stdout, stderr } = await shell(`timeout 120 ${COMMAND} run ${file} --workers 1 --json -`);
-  assert.equal(code, 0, stderr);
+  assert.equal(code, 99, stderr);
   assert.equal((JSON.parse(stdout) as Summary).iterations.scheduled, 2);
 });

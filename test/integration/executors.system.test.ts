@@ -148,6 +148,6 @@ describe("executors", { concurrency: 2 }, () => {
     const { scheduled, started, dropped } = outcome.summary.iterations;
     assert.equal(scheduled, 100_000);
     assert.equal(dropped["max_duration"], scheduled - started);
-    assert.equal(outcome.code, 0);
+    assert.equal(outcome.code, 111);
   });
 });

@@ -66,7 +66,7 @@ async function check(test, name = "") {
     output,
     new RegExp(`^running [^;]*  the target (has not answered|did not answer)${times}, starting at \\d+s`, "m"),
   );
-  assert.match(output, new RegExp(`^PASSED: no thresholds were set; the target did not answer${times}`, "m"));
+  assert.match(output, new RegExp(`^PASSED: the default thresholds held; the target did not answer${times}`, "m"));
   assert.match(output, /What happened\s+target +no answer from \d+s to \d+s/);
   assert.match(page, /<rect class="band purple"/);
 }

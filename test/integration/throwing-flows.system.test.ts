@@ -58,7 +58,7 @@ class Once(Base):
     ...load,
     "--summary-json",
   ]);
-  assert.deepEqual([throwingFlows, outcome.result], [["Buyer"], "incomplete"], printed);
+  assert.deepEqual([throwingFlows, outcome.result], [["Buyer"], "failed"], printed);
 });
 
 test("Artillery", async (t) => {
@@ -78,5 +78,5 @@ test("Artillery", async (t) => {
     "10s",
     "--json",
   ]);
-  assert.deepEqual([throwingFlows, outcome.result], [["buy"], "incomplete"], printed);
+  assert.deepEqual([throwingFlows, outcome.result], [["buy"], "failed"], printed);
 });

@@ -136,7 +136,7 @@ describe("a paused generator", { skip: !mayHaveTimestamps() && "it needs Linux",
       const { summary, log, code } = await run(
         target,
         { "plan.json": plan, "t.proto": proto },
-        { flags: ["--insecure"] },
+        { flags: ["--insecure", "--threshold", "http_req_failed=rate<0.5"] },
       );
       assert.deepEqual([code, summary.generator.timing], [0, "kernel"], log);
       for (const [kind] of all) {

@@ -97,6 +97,7 @@ it("a status, a check and a header are explained, and thresholds and exports sel
     "http_req_failed{area:browse}": [true, 0],
     "http_req_failed{area:checkout}": [false, 1],
     "http_reqs{status:503}": [true, 4],
+    checks: [false, 0],
   });
   assert.equal(run.code, 99);
   assert.match(run.text, /http_reqs\.+: 12 .*\n +\{ status:503 \}\.+: 4 /);

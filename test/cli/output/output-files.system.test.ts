@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { withOutcome } from "../../../node/summary/judging/judge.ts";
+import { upgraded } from "../../../node/summary/upgrade.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { shell, temporaryFolder } from "../../support/cli.ts";
 import { MAIN } from "../../support/program.ts";
@@ -91,7 +91,7 @@ it("a file is replaced in one step, and keeps its mode and the symlinks to it", 
   assert.equal((await report("--json", at("latest"), "--junit", at("dangling"), "--html", at(long))).code, 0);
   assert.equal(fs.readFileSync(reader, "utf8"), "earlier");
   fs.closeSync(reader);
-  assert.deepEqual(JSON.parse(read("old.json")), withOutcome(fullSummary()));
+  assert.deepEqual(JSON.parse(read("old.json")), upgraded(fullSummary()));
   assert.match(read("new.xml"), /<\/testsuites>/);
   assert.deepEqual([fs.readlinkSync(at("latest")), fs.readlinkSync(at("dangling"))], ["old.json", "new.xml"]);
   assert.equal(fs.statSync(at("old.json")).mode & 0o777, 0o640);
@@ -123,7 +123,7 @@ it("pipes, devices and open descriptors are written to and stay what they are", 
      echo earlier > log; exec 3> third; ln third same; report --json /dev/stdout --junit /dev/fd/3 >> log`,
   );
   assert.equal(code, 0, stderr);
-  assert.deepEqual(JSON.parse(read("piped")), withOutcome(fullSummary()));
+  assert.deepEqual(JSON.parse(read("piped")), upgraded(fullSummary()));
   assert.ok(fs.statSync(at("fifo")).isFIFO());
   assert.equal(read("log"), `earlier\n${read("piped")}`);
   assert.match(read("same"), /<\/testsuites>/);

@@ -78,7 +78,8 @@ describe("run URL", { concurrency: 2 }, () => {
   });
 
   it("gives up after --timeout, and writes Markdown", async () => {
-    await sent(`${http1}/hang`, "--timeout", "100ms", "-n", "1", "--markdown", join(folder, "job.md"));
+    const flags = ["--workers", "1", "--timeout", "100ms", "-n", "1", "--markdown", join(folder, "job.md")];
+    assert.equal((await loadswarm("run", `${http1}/hang`, ...flags)).code, 99);
     assert.match(readFileSync(join(folder, "job.md"), "utf8"), /timeout/);
   });
 

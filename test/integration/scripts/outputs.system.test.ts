@@ -115,7 +115,7 @@ describe("k6's outputs", { skip }, () => {
     await using target = await startShop();
     const command = `${COMMAND} run --tag testid=old -e BASE=${target.url} -o experimental-prometheus-rw ${script}`;
     const { code, stderr } = await shell(`K6_PROMETHEUS_RW_SERVER_URL=${prometheus.url}/api/v1/write ${command}`);
-    assert.equal(code, 0, stderr);
+    assert.equal(code, 99, stderr);
     assert.equal(await prometheus.number('sum(max_over_time(loadswarm_requests_total{tag_testid="old"}[5m]))'), 4);
     assert.deepEqual(await prometheus.query('last_over_time({testid="old"}[5m])'), []);
   });

@@ -62,7 +62,7 @@ for (const [tool, write] of Object.entries(TOOLS)) {
       const { code, text, json } = await run(write(top, body, 4, { ...state, ...manifest }));
       const { steps, metrics, failedIterations, targets } = JSON.parse(json());
       assert.deepEqual(targets, [`tcp://127.0.0.1:${server.port}`]);
-      assert.deepEqual([code, server.count("first"), failedIterations.exception], [0, 4, 1], text);
+      assert.deepEqual([code, server.count("first"), failedIterations.exception], [99, 4, 1], text);
       assert.equal(server.count("last"), 3, text);
       assert.deepEqual(
         [
@@ -105,7 +105,7 @@ for (const [tool, write] of Object.entries(TOOLS)) {
       const sdk = `require("net"); exports.note = () => require("fs/promises").mkdir("/home/a/.config/sdk").catch((e) => e.code);`;
       const files = { "node_modules/sdk/index.js": sdk };
       const { code, text } = await run(write('import { note } from "sdk";', "console.log(await note());", 1, files));
-      assert.deepEqual([code, /EROFS/.test(text)], [0, true], text);
+      assert.deepEqual([code, /EROFS/.test(text), /no request was sent/.test(text)], [111, true, true], text);
     });
 
     const addon = {
@@ -233,8 +233,8 @@ it("says that measured calls have failed, although their requests have not", asy
   const call = (fails) =>
     `await measure("ask", () => fetch("http://127.0.0.1:${server.address().port}").then(() => ${fails} && Promise.reject(new Error("no")))).catch(() => {});`;
   const [all, half] = await Promise.all([call(true), call(true) + call(false)].map((body) => run(TOOLS.k6("", body))));
-  assert.match(all.text, /INCOMPLETE: 1 of 1 call failed/);
-  assert.match(half.text, /PASSED: .*1 of 2 calls failed/);
+  assert.match(all.text, /FAILED: default threshold call_failed .*1 of 1 call failed/);
+  assert.match(half.text, /FAILED: .*1 of 2 calls failed/);
 });
 
 describe("the copies of a package", { concurrency: 2 }, () => {
@@ -271,13 +271,13 @@ describe("the copies of a package", { concurrency: 2 }, () => {
     assert.doesNotMatch(text, /VUs shared/);
   });
 
-  it("are shared with a warning if they would not fit, and those that fit are not", async () => {
+  it("are shared, which makes the run incomplete, if they would not fit, and those that fit are not", async () => {
     const big = 'require("net"); exports.table = Buffer.alloc(8e6, 1);';
     const files = { "node_modules/sdk/index.js": sdk, "node_modules/big/index.js": big };
     const { code, text, json, requests, mixedUp } = await withServer((url) =>
       run(project({ "main.js": scriptFor(url, 200, 'import "big";'), ...files }), "--script-memory", "600MiB"),
     );
-    assert.deepEqual([code, requests, mixedUp], [0, 400, 0], text);
+    assert.deepEqual([code, requests, mixedUp], [111, 400, 0], text);
     assert.deepEqual(JSON.parse(json()).packages.shared, [{ name: "big", reason: "memory" }]);
     assert.match(text, /VUs shared big, because/);
   });
