@@ -61,9 +61,10 @@ export function findingsOf(summary: Summary): readonly Finding[] {
 
 /** Returns the warnings, the most serious last, where a terminal shows them beside the verdict. */
 export function warningsOf(summary: Summary): Warning[] {
-  return findingsOf(summary)
-    .flatMap(({ topic, warning }) => (warning === undefined ? [] : [{ topic, text: warning }]))
-    .reverse();
+  const all = findingsOf(summary).flatMap(({ topic, warning }) =>
+    warning === undefined ? [] : { topic, text: warning },
+  );
+  return [...Map.groupBy(all, ({ topic }) => topic).values()].reverse().flat();
 }
 
 export function warningText({ topic, text }: Warning): string {
