@@ -590,6 +590,8 @@ export const SUMMARY = v.object({
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
   /** These agents refused the run or were not ready, for all or part of it, and sent no load in that time. At most ten are listed. */
   unready: optional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
+  /** The conditions of the test that nothing has judged. */
+  skipped: optional(v.array(v.string())),
   /** The exit code that a locustfile has set, unless it is 0. */
   exitCodeOfTest: optional(amount),
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */

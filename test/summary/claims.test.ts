@@ -30,6 +30,9 @@ const dropping = (dropped, lost) => ({
   },
 });
 const ofScript = (count) => ({ script: true, metrics: {}, failures: [failure("status", count, { status: 503 })] });
+const delivering = (missing) => ({
+  delivery: { sub: { received: 1000 - missing, missing, duplicated: 0, unobserved: 0 } },
+});
 const ON_CHECKS = { thresholds: [held("checks", "rate>0.9")] };
 const SHARED = { packages: { connections: 1, calls: 0, failedCalls: 0, shared: [{ name: "sdk", reason: "memory" }] } };
 
@@ -99,6 +102,14 @@ const CASES = [
   ["a threshold on checks judges a script's streams", { ...ofScript(500), ...ON_CHECKS }, null],
   ["over 1 % of the streams sent errors", { failures: [failure("error_event", 11)] }, "error events", "target", 99],
   ["1 % of the streams sent errors", { failures: [failure("error_event", 10)] }, null],
+  ["a subscriber missed over 1 %", delivering(11), "messages missing", "target", 99],
+  ["a subscriber missed 1 %", delivering(10), null],
+  [
+    "a threshold allows missed messages",
+    { ...delivering(99), thresholds: [held("messages_missing", "count<100")] },
+    null,
+  ],
+  ["a condition was skipped", { skipped: ["the exit code"] }, "condition skipped", "test", 111],
   ["maxVUs dropped over 1 %", dropping({ max_vus: 11 }), "limited by the plan", "load", 111],
   ["maxVUs dropped 1 %", dropping({ max_vus: 10 }), null],
   [

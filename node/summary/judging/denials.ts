@@ -12,7 +12,7 @@ import { hasLostTeardown, hasRunOutOfResources, planLimits, shortfallsOf, unreac
 import { plain } from "./reason.ts";
 import { type DenyingRule, onlyIf } from "./rule.ts";
 import { crossedDefaults, crossedReasons, withoutData } from "./thresholds.ts";
-import { endedIterations, errorEvents, throwingScenarios, uncountedFailures } from "./unserved.ts";
+import { endedIterations, errorEvents, missingMessages, throwingScenarios, uncountedFailures } from "./unserved.ts";
 import { mostlyUnanswered, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
 
@@ -257,6 +257,19 @@ const STRICT: readonly DenyingRule[] = [
     find: errorEvents,
     about: [],
     warning: true,
+  },
+  {
+    topic: "messages missing",
+    when: "Subscribers missed over 1 % of their messages. A threshold on `messages_missing` replaces this.",
+    ...failed,
+    find: missingMessages,
+  },
+  {
+    topic: "condition skipped",
+    when: "A locustfile sets an exit code, and no command followed the run to judge that.",
+    ...incomplete("test", "incomplete"),
+    find: ({ skipped = [] }) => skipped.map((what) => `a condition was skipped: ${what}`),
+    about: [],
   },
   {
     topic: "limited by the plan",

@@ -65,6 +65,18 @@ export function errorEvents(summary: Summary): Reason[] {
   return isUnjudged(count, summary) ? warnings.errorEvents(summary).map((text) => ({ text, brief })) : [];
 }
 
+export function missingMessages(summary: Summary): Reason[] {
+  if (hasThresholdOn(summary, "messages_missing")) return [];
+  return Object.entries(summary.delivery ?? {})
+    .filter(([, { received, missing }]) => missing > MAX_FAILED_FRACTION * (received + missing))
+    .flatMap(([name, { received, missing }]) =>
+      advised(
+        `${briefName(name)} missed ${missing} of ${counted(received + missing, "message")}`,
+        "to allow that, set a threshold on messages_missing",
+      ),
+    );
+}
+
 function isUnjudged(count: number, summary: Summary): boolean {
   return count > MAX_FAILED_FRACTION * attemptsOf(summary, count) && !hasThresholdOn(summary, "checks");
 }

@@ -13,7 +13,12 @@ import type { LocustPlan } from "./plan/types.ts";
 /** Multiplying a histogram bucket's upper bound by this gives the middle of the bucket. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
-export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summary, "locust" | "exitCodeOfTest"> {
+const SKIPPED = "the exit code that the locustfile sets, which only a command that follows the run can judge";
+
+export function locustOf(
+  { wholeReadings }: Merged,
+  plan: LocustPlan,
+): Pick<Summary, "locust" | "exitCodeOfTest" | "skipped"> {
   if (plan.locust === undefined) return {};
   const readings = wholeReadings();
   const entries = groups(readings.requests.all, ["name", "method"]).map(([[name, method], series]) => {
@@ -42,6 +47,7 @@ export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summ
   const exitCodeOfTest = (ending.exitCode ?? 0) & 0xff;
   return {
     locust: { entries: entries.filter(({ requests }) => requests > 0), errors, exceptions, ...ending },
+    ...(plan.locust.skipsExitCode && exitCodeOfTest === 0 && { skipped: [SKIPPED] }),
     ...(exitCodeOfTest !== 0 && { exitCodeOfTest }),
   };
 }

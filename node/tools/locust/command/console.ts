@@ -24,7 +24,7 @@ import { originOf } from "../loader/hosts.ts";
 import { inspect, type Written } from "../loader/inspection.ts";
 import { settingsOf } from "../plan/types.ts";
 import type { Started } from "./locust-main.ts";
-import { withMaster } from "./master.ts";
+import { asFollowed, withMaster } from "./master.ts";
 import { isComplete, type Reporter } from "./reporter.ts";
 import { loadedOf } from "./test-plan.ts";
 
@@ -104,7 +104,7 @@ class Runs {
       throw usageError("a run of this locustfile is still active", "Stop it under Runs first.");
     this.#isBusy = true;
     try {
-      const given = await load();
+      const given = asFollowed(await load());
       const { agents, workers } = this.#values;
       const mastered = await withMaster(given, { agents, workers: workers ?? (agents === 1 ? usableCores() : 1) });
       const loaded = mastered?.loaded ?? given;

@@ -12,7 +12,11 @@ export const hooks: CommandHooks = {
   unfollowedWarning: noMasterWarning,
 
   withUsers(document, users, durationMs) {
-    const { shape: _replaced, ...locust } = document["locust"] as Record<string, unknown>;
+    const {
+      shape: _replaced,
+      skipsExitCode: _judgedBySteps,
+      ...locust
+    } = document["locust"] as Record<string, unknown>;
     // Choose a spawn rate that starts all users within the first fifth of `durationMs`.
     const spawnRate = Math.ceil((5000 * users) / durationMs);
     return { ...document, locust: { ...locust, users, spawnRate, duration: formatDuration(durationMs) } };

@@ -45,6 +45,11 @@ function withQuitting<L extends LoadedLocustfile>(loaded: L): L {
   return withSettings(loaded, { quitting: true, logsOutput: true });
 }
 
+/** Notes in the plan that a command follows the run, and so judges the exit code that the locustfile sets. */
+export function asFollowed<L extends LoadedLocustfile>(loaded: L): L {
+  return settingsOf(loaded.plan).skipsExitCode ? withSettings(loaded, { skipsExitCode: undefined }) : loaded;
+}
+
 function withSettings<L extends LoadedLocustfile>(loaded: L, settings: object): L {
   const written = JSON.parse(loaded.document);
   const text = JSON.stringify({ ...written, locust: { ...written.locust, ...settings } });
@@ -54,11 +59,12 @@ function withSettings<L extends LoadedLocustfile>(loaded: L, settings: object): 
 
 /** Follows a run. Acts as Locust's master if the run has several processes and the locustfile uses a master. */
 export async function followAsMaster<L extends LoadedLocustfile>(
-  given: L,
+  unfollowed: L,
   { swarm, python }: OutChoice,
   usual: LocustFollowOptions,
   io: Io,
 ): Promise<Follower & { loaded: L }> {
+  const given = asFollowed(unfollowed);
   const letters = new Letters(io, given);
   const options = { ...usual, sharedFiles: letters.sharedFiles, python, warn: (text: string) => warn(text, io) };
   // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to test events

@@ -60,6 +60,7 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
     cwd: nameOf(cwd),
     ...(pythonPath.length > 0 && { pythonPath: pythonPath.map(nameOf) }),
     ...(shape !== null && { shape }),
+    ...(hasGate && { skipsExitCode: true }),
   };
   const { target: _replaced, ...rest } = draft.document;
   const document = { ...rest, ...(targets.length > 0 && { target: targets }), locust };
@@ -115,7 +116,9 @@ function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: 
 export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   if (master === undefined) return null;
   if (master.kind === "events")
-    return master.hasGate ? "this run has no master, so an exit code that the locustfile sets does not count" : null;
+    return master.hasGate
+      ? "this run has no master, so the exit code that the locustfile sets is not judged, and the run cannot pass"
+      : null;
   return (
     `the locustfile uses ${master.names.join(", ")}, but this run has no master, so each process acts as a Locust ` +
     "of its own; only loadswarm locust, run and publish are masters, and not with --detach"

@@ -14,7 +14,16 @@ type Copied = "cwd" | "pythonPath" | "classes" | "tags" | "excludeTags" | "users
 type Written = Partial<
   Pick<
     LocustSettings,
-    Copied | "quitting" | "logsOutput" | "returnsFiles" | "master" | "host" | "processes" | "logLevel" | "options"
+    | Copied
+    | "quitting"
+    | "skipsExitCode"
+    | "logsOutput"
+    | "returnsFiles"
+    | "master"
+    | "host"
+    | "processes"
+    | "logLevel"
+    | "options"
   >
 > & {
   readonly file: string | readonly string[];
@@ -48,6 +57,7 @@ export function readLocust(
     stopTimeoutMs: ms(written.stopTimeout, 0),
     resetStats: written.resetStats ?? false,
     quitting: written.quitting ?? false,
+    ...(written.skipsExitCode && { skipsExitCode: true }),
     ...(written.logsOutput && { logsOutput: true }),
     // A run of release 0.10, which may be going on during an upgrade, says this with a variable.
     ...((written.returnsFiles ?? "LOADSWARM_RETURNS_FILES" in (written.env ?? {})) && { returnsFiles: true }),

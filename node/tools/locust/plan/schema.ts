@@ -107,6 +107,9 @@ export const LOCUST = struct("A locustfile, which real Locust runs. The plan the
   quitting: optional(
     flag("If true, each Python process fires `quitting` itself. The publishing command fills this in."),
   ),
+  skipsExitCode: optional(
+    flag("If true, nothing judges the exit code that the file sets. The publishing command fills this in."),
+  ),
   logsOutput: optional(
     flag("If true, what a single process prints goes to the log. The publishing command fills this in."),
   ),

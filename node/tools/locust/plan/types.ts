@@ -50,6 +50,8 @@ export interface LocustSettings {
   readonly resetStats: boolean;
   /** If true, each process fires Locust's `quitting` event with its own statistics. Otherwise the CLI command fires it. */
   readonly quitting?: boolean;
+  /** If true, the file sets an exit code, and no command follows the run to judge that. */
+  readonly skipsExitCode?: boolean;
   /** If true, what a single process prints stays in the log, because the command needs stdout. */
   readonly logsOutput?: boolean;
   /** If true, a command takes the files that the test writes. */
