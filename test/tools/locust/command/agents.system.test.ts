@@ -67,6 +67,27 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
     assert.match(detached.stderr, /uses WorkerRunner, report_to_master, worker_report, but this run has no master/);
   });
 
+  it("a file that sets an exit code passes only if a command has followed its run", async () => {
+    using target = await startTarget();
+    const file = `from locust import HttpUser, constant, events, task
+class Visitor(HttpUser):
+    wait_time = constant(60)
+    @task
+    def visit(self):
+        self.client.get("/")
+@events.quitting.add_listener
+def gate(environment, **_):
+    environment.process_exit_code = 0
+`;
+    const own = { ...place, cwd: folderWith({ "gated.py": file }) };
+    const line = `publish gated.py --vus 3 --spawn-rate 9 --duration 3s --target ${target.url} ${to}`;
+    const followed = await ours(line, own);
+    assert.doesNotMatch(followed.stdout + followed.stderr, /condition was skipped/);
+    await ours(`${line} --detach`, own);
+    const { code, stdout } = await ours(`watch ${to}`, own);
+    assert.deepEqual([code, /a condition was skipped/.test(stdout)], [111, true], stdout);
+  });
+
   it("sends the variables that a file reads, and takes none of its own names for Locust's", async () => {
     using target = await startTarget();
     const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag --include-env LATE ${to}`).replace("HOST", target.url);
