@@ -76,7 +76,7 @@ it("a plan names the address that fails and the one that cannot be reached, and 
   );
   process.env.NODE_OPTIONS = `--require ${dns}`;
   t.after(() => delete process.env.NODE_OPTIONS);
-  const { summary, text } = await run("plan.json", plan, ["--workers", "1", "--all-steps"]);
+  const { summary, text } = await run("plan.json", plan, ["--workers", "1", "--all-steps"], 99);
   assert.match(text, /GET \/orders\/2 +160 /);
   const problems = summary.addresses.map(({ name, problem }) => `${name.split(":")[0]} ${problem?.kind}`).sort();
   assert.deepEqual(

@@ -39,7 +39,8 @@ for (const [command, token] of [["k6 run", "the-token"], ["run --agents 2"]]) {
     const env = `AWS_REGION=us-east-1 AWS_SESSION_TOKEN=other ${ofK6.map((each) => `K6_PROMETHEUS_RW_${each}`).join(" ")}`;
     const script = scriptFile("export default function () {}");
     const { code, stderr } = await shell(`${env} ${COMMAND} ${command} -o experimental-prometheus-rw ${script}`);
-    assert.deepEqual([code, [...new Set(pushes)]], [0, [true]], stderr);
+    // The script sends no request, which only k6 lets pass.
+    assert.deepEqual([code, [...new Set(pushes)]], [command === "k6 run" ? 0 : 111, [true]], stderr);
     assert.doesNotMatch(stderr, /has no effect/);
   });
 }
