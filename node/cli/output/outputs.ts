@@ -6,6 +6,7 @@ import { printableLines } from "../../common/printable.ts";
 import { standardStream } from "../../common/standard-stream.ts";
 import type { Finding, Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
+import { warningsOf } from "../../summary/judging/findings.ts";
 import { verdictOf } from "../../summary/judging/verdict.ts";
 import { RENDERERS } from "../../summary/rendering/renderers.ts";
 import type { TextOptions } from "../../summary/rendering/text.ts";
@@ -86,7 +87,7 @@ export function failedBy(summary: Summary, messages: readonly string[], exitCode
 export async function writeOutputs(whole: Summary, options: OutputOptions, io: Io): Promise<void> {
   const ofRun = options["no-samples"] ? withoutSamples(whole) : whole;
   let summary = ofRun;
-  const { reasonsText, summaryText, supplementText } = await import("../../summary/rendering/text.ts");
+  const { NOTED_TOPICS, reasonsText, summaryText, supplementText } = await import("../../summary/rendering/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map(({ format, ...output }) => ({
@@ -120,7 +121,8 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     }
     // If no text summary shows the reasons for the exit code, print them to stderr.
     const hasLine = mode !== "disabled" && (options.hasText !== false || options.endsWithVerdict === true);
-    const isSaid = hasLine && (options.hasText !== false || !verdictOf(summary).isShortened);
+    const hasNotes = warningsOf(summary).some(({ topic }) => NOTED_TOPICS.includes(topic));
+    const isSaid = hasLine && (options.hasText !== false || !(verdictOf(summary).isShortened || hasNotes));
     const reasons = isSaid || options.keepsVerdict ? "" : reasonsText(summary);
     if (reasons !== "") unguarded(io.stderr).write(reasons);
     printText();

@@ -90,17 +90,16 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   return textOf(sections, style);
 }
 
+/** These warnings tell the user what to do, so they are printed beside another tool's summary too. */
+export const NOTED_TOPICS = ["variable not sent", "default threshold"];
+
 /** Returns a verdict's reasons in full, one per line, for a command that prints no summary. */
 export function reasonsText(summary: Summary): string {
   const { word, reasons } = verdictOf(summary);
-  const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
+  const notes = warningsOf(summary).filter(({ topic }) => NOTED_TOPICS.includes(topic));
   const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
-  const happened = periodWarnings(summary).map(warningText);
-  const hints = warningsOf(summary).filter(({ topic }) => topic === "default threshold");
-  const all =
-    word === "PASSED"
-      ? unsent.map(warningText)
-      : [...reasons.map((text) => `${start}: ${text}`), ...hints.map(warningText), ...happened];
+  const happened = word === "PASSED" ? [] : periodWarnings(summary);
+  const all = [...reasons.map((text) => `${start}: ${text}`), ...[...notes, ...happened].map(warningText)];
   const style = styleOf(false, false, false);
   const listed = select(all, style.limit);
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");

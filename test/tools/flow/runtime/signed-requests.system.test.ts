@@ -85,7 +85,9 @@ for (const [module, settings] of [
     const document = JSON.stringify({ name: "signed", target: [server.url, other.url], scenarios: { scenario } });
     using folder = mkdtempDisposableSync(join(tmpdir(), "signed-"));
     writeFileSync(join(folder.path, "plan.json"), document);
-    const { stdout, stderr } = await loadswarm("run", join(folder.path, "plan.json"), "--json", "-");
+    // The other origin gets no credentials, and answers with 401.
+    const flags = ["--json", "-", "--threshold", "http_req_failed=rate<=0.2"];
+    const { stdout, stderr } = await loadswarm("run", join(folder.path, "plan.json"), ...flags);
 
     const stored = JSON.stringify(masked({ spec: { document }, control: {} }).plan);
     assert.doesNotMatch(stdout + stderr + stored, /the-hook-key|the-password|EXAMPLEKEY/);

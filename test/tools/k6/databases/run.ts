@@ -23,7 +23,9 @@ export async function run(source, flags = [], expectedCode = 0) {
   const imports = named.map(([name, path]) => `import ${name} from "${path}"; `).join("");
   const file = scriptFile(imports + HEAD + source, { "ca.pem": CERTIFICATE });
   const env = { PATH: process.env["PATH"], TZ: "America/St_Johns" };
-  const { code, stdout, stderr } = await loadswarmWith(env, "run", file, "--json", `${file}.json`, ...flags);
+  // Many of these scripts provoke errors, and their tests look at the counts.
+  const own = ["--json", `${file}.json`, "--threshold", "call_failed=rate<=1"];
+  const { code, stdout, stderr } = await loadswarmWith(env, "run", file, ...own, ...flags);
   const output = stdout + stderr;
   assert.equal(code, expectedCode, output);
   const text = readFileSync(`${file}.json`, "utf8");

@@ -1,11 +1,11 @@
 // Each script must do under `loadswarm run` what it did under real k6, as record.ts wrote it to the golden files.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { EXIT } from "../../../../node/common/errors.ts";
-import { loadswarmWith } from "../../../support/cli.ts";
+import { loadswarmWith, temporaryFolder } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
 import { IS_NIGHTLY } from "../../../support/nightly.ts";
 import { goldenFile, NAMES, outcomeOf, SCRIPTS, SECRETS, type Tool } from "./outcome.ts";
@@ -25,8 +25,12 @@ const loadswarm: Tool = async (name, flags, env) => {
     SECRETS,
     ...flags,
   ];
-  const { code, stdout, stderr } = await loadswarmWith(env, ...args);
-  return { code, output: stdout + stderr };
+  const file = join(temporaryFolder(), "summary.json");
+  const { code, stdout, stderr } = await loadswarmWith(env, ...args, "--json", file);
+  // k6 has none of the strict rules, such as the default thresholds.
+  const deciding = existsSync(file) && JSON.parse(readFileSync(file, "utf8")).outcome.findings[0];
+  const isStrict = deciding?.strict === true && deciding.exitCode === code;
+  return { code: isStrict ? 0 : code, output: stdout + stderr };
 };
 
 /** Each function turns k6's outcome into ours. docs/from-k6.md lists these differences. */
