@@ -414,8 +414,7 @@ export class Agent {
   #assign(assignment: Assignment): void {
     const { run, plan } = assignment;
     this.#engine.assign(assignment);
-    if (plan.observe !== undefined)
-      void this.support().then((support) => this.#isInEngine(run) && support.observe(run, plan));
+    if (plan.observe !== undefined) void this.support().then((support) => support.observe(run, plan));
   }
 
   /**
@@ -445,7 +444,6 @@ export class Agent {
   #finished(measured: Measured): void {
     this.#metrics.finished(measured);
     const { run } = measured.assignment;
-    this.#support?.stopObserving(run);
     if (this.#support?.preparations.has(run) !== true) this.#waiting.get(run)?.resolve();
   }
 

@@ -6,6 +6,7 @@ import { timeText } from "../common/time-text.ts";
 import type { UnreadableRun } from "../core/frame.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
+import { mayAwaitQueries } from "../core/runs/query-wait.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
@@ -222,11 +223,12 @@ export class Results {
     return this.#shell.machine.unreadable.own(this.#clock.nowMs());
   }
 
-  /** Like `runs()`, but asks the members, so that a run whose iterations outlast its end is listed as running. */
+  /** Like `runs()`, but asks the members, so that a run whose iterations or queries outlast its end is listed as running. */
   gatheredRuns(): Promise<RunView[]> {
     const checked = async (view: RunView): Promise<RunView> => {
       const record = this.#shell.machine.runs.get(view.run)!;
-      if (!hasEnded(view) || !isDraining(record, this.#clock.nowMs())) return view;
+      const nowMs = this.#clock.nowMs();
+      if (!hasEnded(view) || !(isDraining(record, nowMs) || mayAwaitQueries(record, nowMs))) return view;
       const gathered = this.gather(view.run, Infinity).catch(() => view);
       const { state } = await Promise.race([gathered, sleep(LIST_WAIT_MS, view, { ref: false })]);
       return state === "running" ? { ...view, state } : view;

@@ -1,5 +1,6 @@
 // Stops runs, and finds out which members the stop may not have reached.
 
+import { isAfterLoad } from "../core/aggregation/phases.ts";
 import type { Reply } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { hasEnded, isEnding } from "../core/runs/run-record.ts";
@@ -70,5 +71,5 @@ export async function stopRuns(
 }
 
 function hasLoad({ summary }: Extract<Reply, { kind: "summary" }>): boolean {
-  return !hasEnded(summary.state) && summary.phase !== "teardown";
+  return !hasEnded(summary.state) && !isAfterLoad(summary);
 }

@@ -383,6 +383,8 @@ export const THRESHOLD_RESULT = v.object({
   noData: flag,
   /** Set if the results of the threshold's window have aborted the run. `value` is then that of the window. */
   windowSeconds: optional(amount),
+  /** Set if a gauge of the target lacks over a tenth of its readings, or with `end` the last ones. The run has then not passed. */
+  unseen: optional(v.object({ missing: amount, due: amount, end: flag })),
   /** A "warn" threshold sets `ok` to false when it is crossed, but does not affect the verdict. */
   level: optional(v.literal("warn")),
   /** Set for a condition of Artillery's `ensure` that is an expression. Its value is 1 if it is met, and otherwise 0. */
@@ -478,8 +480,8 @@ export const SUMMARY = v.object({
   run: v.string(),
   plan: v.string(),
   state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
-  /** Present while the run waits for its files, runs its setup, or has only its teardown left. */
-  phase: optional(v.picklist(["files", "setup", "teardown"])),
+  /** Present while the run waits for its files, runs its setup, or has only its teardown or its last queries left. */
+  phase: optional(v.picklist(["files", "setup", "teardown", "queries"])),
   /** Present while a run with `start.queue` waits for its turn. Its state is then `scheduled`. */
   queued: optional(QUEUED),
   /** The names of the members with an older release, while the run waits for their upgrade. Its state is then `scheduled`. */
@@ -580,7 +582,7 @@ export const SUMMARY = v.object({
    */
   abort: optional(
     v.object({
-      cause: v.picklist(["script", "setup", "unready", "ceiling"]),
+      cause: v.picklist(["script", "setup", "unready", "ceiling", "blind"]),
       reason: v.string(),
       exception: flag,
       ceiling: flag,

@@ -79,6 +79,13 @@ export interface Observation {
   readonly isQueried?: true;
   /** The values by the names that follow `target_` in their gauges. A scrape has `cpu` and `memory`, if it yielded them. */
   readonly values: Readonly<Record<string, number>>;
+  /** The queries that gave NaN. */
+  readonly notANumber?: readonly string[];
+  /**
+   * A "repeated" reading has failed before. One of the "end" was taken when the store had the end of the load. The "last"
+   * observation has no values, and says that the run need not wait any longer.
+   */
+  readonly role?: "repeated" | "end" | "last";
   /** Why the scrape failed, or null if it did not. */
   readonly error: string | null;
 }

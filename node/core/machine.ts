@@ -7,6 +7,7 @@ import type { Snapshot } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
 import type { WithRanges } from "../plan/schedule/pools.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
+import { isAfterLoad } from "./aggregation/phases.ts";
 import type { ToolFields } from "./aggregation/tools.ts";
 import { Lateness } from "./agreement/failure-detector/lateness.ts";
 import type { TimeoutScale } from "./agreement/failure-detector/slowdown.ts";
@@ -142,7 +143,11 @@ export class SwarmMachine {
       segmentsOf: (run, isFirst) => this.#phases.segmentsOf(run, isFirst, this.#nowMs),
       refusedShareOf: (run) => this.#phases.refusedShareOf(run, this.#nowMs),
     });
-    this.#queue = new Queue({ ...parts, assignments: this.#assignments });
+    this.#queue = new Queue({
+      ...parts,
+      assignments: this.#assignments,
+      isObserver: (run) => this.#phases.isObserver(run, this.#nowMs),
+    });
     this.unreadable = new UnreadableRuns({ ...parts, change: (run, nowMs) => this.#assignments.change(run, nowMs) });
     this.#phases = new Phases({
       ...parts,
@@ -710,7 +715,7 @@ export class SwarmMachine {
       // The end is recorded at once, because a client that sees "finished" may republish the plan immediately and
       // expects a new run.
       if (isUnknown) continue;
-      if (mayEnd && (gathering.forAbortMonitor || summary.state === "finished" || summary.phase === "teardown"))
+      if (mayEnd && (gathering.forAbortMonitor || summary.state === "finished" || isAfterLoad(summary)))
         this.#assignments.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
       this.#phases.gathered(this.runs.get(gathering.run)!, gathering, summary, this.#nowMs);
     }

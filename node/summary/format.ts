@@ -1,5 +1,7 @@
 // Formats numbers for people to read, in k6's notation.
 
+import { INFINITE_VALUE } from "../plan/syntax/observe.ts";
+
 /** With this many decimals a percentage still shows one failure in a trillion requests. */
 const MAX_DECIMALS = 11;
 
@@ -43,6 +45,8 @@ export function perSecond(count: number, seconds: number): string {
  * that a rate such as one per hour is not shown as zero.
  */
 export function trim(value: number): string {
+  // An average of a query's values is a part of the number that stands for infinity.
+  if (Math.abs(value) > INFINITE_VALUE / 1e10) return value > 0 ? "+Inf" : "-Inf";
   return String(Math.abs(value) < 0.1 ? Number(value.toPrecision(2)) : Math.round(value * 100) / 100);
 }
 

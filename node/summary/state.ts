@@ -7,9 +7,9 @@ export function isFailing({ ok, level }: ThresholdResult): boolean {
   return !ok && level !== "warn";
 }
 
-/** Returns true if a threshold passes only because it had nothing to judge. A count has the value 0 then, and has held. */
-export function lacksData({ ok, value }: ThresholdResult): boolean {
-  return ok && value === null;
+/** Returns true if a threshold passes only because it had too little to judge. A count without data is 0, and has held. */
+export function lacksData({ ok, value, unseen }: ThresholdResult): boolean {
+  return ok && (value === null || unseen !== undefined);
 }
 
 /** Returns the thresholds that the test has set itself. */
@@ -35,7 +35,12 @@ export function asPartial({ outcome: _outcome, ...summary }: Summary): Summary {
   return { ...summary, verdict: summary.verdict === "pass" ? "none" : summary.verdict, partial: true };
 }
 
-const PHASES = { files: "preparing", setup: "running its setup", teardown: "running its teardown" };
+const PHASES = {
+  files: "preparing",
+  setup: "running its setup",
+  teardown: "running its teardown",
+  queries: "waiting for Prometheus",
+};
 
 /** Returns the state of a run, or the phase that it is in. */
 export function stateText({ state, phase, queued }: Summary): string {

@@ -13,6 +13,7 @@ const LEVEL_KEY = /^\{"protocolLevel":([1-9]),/;
 /** This is the last cause of an abort that release 0.10 knows. It stands for all later ones. */
 const UNREADY = ABORT_CAUSES.indexOf("unready");
 const CEILING = ABORT_CAUSES.indexOf("ceiling");
+const BLIND = ABORT_CAUSES.indexOf("blind");
 
 export function isOfLastRelease({ spec: { level } }: RunRecord): boolean {
   return level !== undefined && level <= LAST_LEVEL;
@@ -23,6 +24,7 @@ export function toLastRelease({ level, ...run }: Loose): Loose {
   const control = withCause(run, ({ cause }) => ({
     cause: Math.min(cause as number, UNREADY),
     ceiling: cause === CEILING || undefined,
+    blind: cause === BLIND || undefined,
   }));
   return { ...run, document, planHash: planHash(document), control };
 }
@@ -33,7 +35,9 @@ export function fromLastRelease(run: Loose): Loose {
   const [key, level] = LEVEL_KEY.exec(sent) ?? [];
   if (key === undefined) throw invalid("a plan does not begin with its protocol level");
   const document = `{${sent.slice(key.length)}`;
-  const control = withCause(run, ({ ceiling }) => (ceiling === true ? { cause: CEILING } : {}));
+  const control = withCause(run, ({ ceiling, blind }) =>
+    ceiling === true ? { cause: CEILING } : blind === true ? { cause: BLIND } : {},
+  );
   return changed(run, { document, planHash: planHash(document), level: Number(level), control });
 }
 

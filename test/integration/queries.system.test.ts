@@ -99,18 +99,25 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
     const startS = Date.parse(summary.startedAt) / 1000;
     const { queriedSeconds, scrapes, failed } = summary.observed;
     assert.ok(queriedSeconds >= 14, JSON.stringify(summary.observed));
-    assert.deepEqual([scrapes, failed], [queriedSeconds + 1, 0]);
+    // Each query is also read at the end, and once before that if the last scrape has not been stored yet.
+    assert.ok(scrapes >= queriedSeconds + 4 && failed === 0, JSON.stringify(summary.observed));
     const near = (actual, expected) => assert.ok(Math.abs(actual - expected) < 0.003, `${actual} is not ${expected}`);
     for (const [name, query] of Object.entries(queries)) {
       const [{ values }] = await prometheus.range(query, startS, startS + queriedSeconds, 1);
       const own = values.map(([, value]) => Number(value));
       const { min, max, value } = summary.metrics[`target_${name}`];
-      near(min, Math.min(...own));
-      near(max, Math.max(...own));
-      near(value, own.at(-1));
+      if (name === "used") near(value, requests * CPU_SECONDS);
+      near(min, Math.min(...own, value));
+      near(max, Math.max(...own, value));
       for (const { t, queried } of summary.series.filter((point) => point.t < 14)) near(queried?.[name], own[t]);
       const average = summary.thresholds.find((one) => one.metric === `target_${name}` && /avg/.test(one.expression));
-      if (average) near(average.value, own.reduce((sum, one) => sum + one) / own.length);
+      const averageWith = (ends) => (own.reduce((sum, one) => sum + one) + ends * value) / (own.length + ends);
+      // The reading before the end, if there is one, is a little below that of the end.
+      if (average)
+        assert.ok(
+          [1, 2].some((ends) => Math.abs(average.value - averageWith(ends)) < 0.1),
+          name,
+        );
     }
     assert.deepEqual(
       summary.thresholds.filter(({ ok }) => !ok).map(({ metric }) => metric),
@@ -142,8 +149,11 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
     assert.match(stderr, /may not be sent to 127\.0\.0\.2/);
   });
 
-  for (const login of ["me:{{ secret.pw }}", "{{ secret.pw }}"])
-    it(`warns of a later failure, fails a threshold without a value, and never shows ${login}`, async () => {
+  for (const [login, limit, expected] of [
+    ["me:{{ secret.pw }}", "max<1", 111],
+    ["{{ secret.pw }}", null, 0],
+  ])
+    it(`warns of a later failure, exits with ${expected} for the threshold ${limit}, and never shows ${login}`, async () => {
       const out = join(folder, String(login.length));
       mkdirSync(out);
       const before = requests;
@@ -151,10 +161,11 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
       const args = [
         ["run", url, "--rate", "10", "--duration", "4s", "--warm-up", "2s", "--secrets-dir", join(folder, "secrets")],
         ["--prometheus", `${url.replace("//", `//${login}@`)}guarded`, "--query", "growth=-3"],
-        ["--threshold", "target_growth=max<1", "--json", join(out, "s.json"), "--html", join(out, "s.html")],
+        limit === null ? [] : ["--threshold", `target_growth=${limit}`],
+        ["--json", join(out, "s.json"), "--html", join(out, "s.html")],
       ];
       const { code, stdout, stderr } = await loadswarm(...args.flat());
-      assert.equal(code, 99, stdout + stderr);
+      assert.equal(code, expected, stdout + stderr);
       assert.match(stdout, /readings of the target's metrics failed: the query growth/);
       const files = readdirSync(out).map((name) => readFileSync(join(out, name), "utf8"));
       assert.match(files.join(), /from Prometheus -3/);
@@ -177,7 +188,7 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
     const args = [
       ["breakpoint", url, "--rate", "42", "--max-rate", "64", "--step-duration", "2s", "--warm-up", "2s"],
       ["--recovery", "1ms", "--prometheus", prometheus.url, "--query", `cpu=${CPU}`],
-      ["--threshold", "target_cpu=avg<1", "--json"],
+      ["--threshold", "target_cpu=med<1", "--json"],
     ];
     const { code, stdout, stderr } = await loadswarm(...args.flat());
     assert.equal(code, 0, stderr);

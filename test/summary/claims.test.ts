@@ -33,6 +33,7 @@ const ofScript = (count) => ({ script: true, metrics: {}, failures: [failure("st
 const delivering = (missing) => ({
   delivery: { sub: { received: 1000 - missing, missing, duplicated: 0, unobserved: 0 } },
 });
+const ofQuery = (unseen, more) => ({ thresholds: [held("target_cpu", "max<1", { unseen, ...more })] });
 const ON_CHECKS = { thresholds: [held("checks", "rate>0.9")] };
 const SHARED = { packages: { connections: 1, calls: 0, failedCalls: 0, shared: [{ name: "sdk", reason: "memory" }] } };
 
@@ -145,6 +146,11 @@ const CASES = [
     "thresholds",
     111,
   ],
+  ["a query lacks readings", ofQuery({ missing: 11, due: 100 }), "not observed", "thresholds", 111],
+  ["a query lacks the end", ofQuery({ missing: 0, due: 100, end: true }), "not observed", "thresholds", 111],
+  ["it never had a value", ofQuery({ missing: 9, due: 9 }, { value: null }), "not observed", "thresholds", 111],
+  ["it is crossed all the same", ofQuery({ missing: 11, due: 100 }, { ok: false }), "threshold", "target", 99],
+  ["a query that lacks readings only warns", ofQuery({ missing: 11, due: 100 }, { level: "warn" }), null],
   ["a count held at 0", { thresholds: [held("http_reqs{status:500}", "count<1", { noData: true })] }, null],
   ["a threshold without data only warns", { thresholds: [empty("m", "max<1", { level: "warn" })] }, null],
   ["thresholds without data hold for any value", { thresholds: [empty("m", "max >= 0"), empty("r", "rate<=1")] }, null],
@@ -161,7 +167,12 @@ for (const [name, change, topic, claim = undefined, code = 0, word = WORDS[code]
       [result, exitCode, deciding?.topic ?? null, deciding?.claim],
       [word.toLowerCase(), code, topic, claim],
     );
-    assert.equal(lenientExitCode(summary), 0, "the other tools keep their exit code");
+    const isOfQuery = summary.thresholds.some(({ unseen }) => unseen);
+    assert.equal(
+      lenientExitCode(summary),
+      isOfQuery ? code : 0,
+      "the other tools, which have no queries, keep their code",
+    );
     for (const report of [summaryText(summary), markdown(summary), summaryPage(summary)])
       assert.equal(/\b(PASSED|FAILED|INCOMPLETE)\b/.exec(report)[1], word);
     assert.equal(junit(summary).includes("<failure"), word !== "PASSED");

@@ -3,22 +3,20 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Observation } from "../../core/events.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import type { TargetGuard } from "../../net/guard.ts";
 import type { Network } from "../../net/network.ts";
 import type { Plan, Prometheus } from "../../plan/types.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
 import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from "./process-metrics.ts";
-import { type Answer, ask } from "./queries.ts";
+import { Querier } from "./querier.ts";
+import { ask } from "./queries.ts";
 import { type Page, requestOf, scrape } from "./scrape.ts";
 
 /** An agent checks at this interval whether it has been chosen to scrape the target. */
 const POLL_MS = 250;
 /** CPU use is the difference of two scrapes, so the second scrape comes within this time even if the interval is long. */
 const SECOND_SCRAPE_MS = 1000;
-/** Prometheus stores a scrape only when that has ended, so a query for the very present could miss it. */
-const QUERY_DELAY_MS = 500;
-/** The observer asks later for up to this many times that nobody has asked for. More would load Prometheus for longer. */
-const MAX_MISSED = 600;
 
 export interface ObserverOptions {
   readonly guard: TargetGuard;
@@ -31,8 +29,11 @@ export interface ObserverOptions {
   nowMs(): number;
   /** This is infinite while the start of the run is unknown. */
   startAtMs(): number;
-  /** Resolves to the last time that any agent has queried for, in seconds since the start, or to null. */
-  queriedSeconds(): Promise<number | null>;
+  endAtMs(): number;
+  /** The names of the queries that a threshold judges. The run waits for their last readings. */
+  readonly judged: readonly string[];
+  /** Resolves to the run's summary, which says how far earlier observers have come, or to null. */
+  summary(): Promise<Summary | null>;
   observed(observation: Observation): void;
 }
 
@@ -42,9 +43,9 @@ export async function observe(
   { url, prometheus, intervalMs }: NonNullable<Plan["observe"]>,
   options: ObserverOptions,
 ): Promise<void> {
-  const { guard, signal, isObserver } = options;
+  const { guard, signal } = options;
   const driver = new HttpDriver(guard);
-  const inEachTurn = async (work: () => Promise<void>): Promise<void> => {
+  const inEachTurn = async (isObserver: () => boolean, work: () => Promise<void>): Promise<void> => {
     while (!signal.aborted) {
       if (isObserver()) await work();
       // The first check is at the start of the run, or a short run would end without a value.
@@ -52,10 +53,14 @@ export async function observe(
       await sleep(untilStartMs > 0 ? Math.min(POLL_MS, Math.ceil(untilStartMs)) : POLL_MS, null, { signal });
     }
   };
+  // Only a store can still tell something about the load after its end.
+  const isScraping = (): boolean => options.isObserver() && options.nowMs() < options.endAtMs();
   try {
     await Promise.all([
-      url !== undefined && inEachTurn(() => keepScraping(url, intervalMs, driver, options)),
-      prometheus !== undefined && inEachTurn(() => keepQuerying(prometheus, intervalMs, driver, options)),
+      url !== undefined &&
+        inEachTurn(isScraping, () => keepScraping(url, intervalMs, driver, { ...options, isObserver: isScraping })),
+      prometheus !== undefined &&
+        inEachTurn(options.isObserver, () => keepQuerying(prometheus, intervalMs, driver, options)),
     ]);
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -97,44 +102,26 @@ function valuesOf(now: Scraped | string, last: Scraped | null): Omit<Observation
   return { values: { cpu: (100_000 * (cpuSeconds - last.cpuSeconds)) / (now.atMs - last.atMs), ...values }, error };
 }
 
-/**
- * Asks for the start of the run and for every multiple of the interval after it, which are called steps. Prometheus keeps the
- * past, so the steps that a lost observer has missed are made up. The newest step comes first, because aborts depend on it.
- */
 async function keepQuerying(
   prometheus: Prometheus,
   intervalMs: number,
   driver: HttpDriver,
   options: ObserverOptions,
 ): Promise<void> {
-  const { network, secrets, signal, isObserver, nowMs, observed } = options;
+  const { network, secrets, signal, nowMs } = options;
   const startAtMs = options.startAtMs();
-  // The first step is asked for at once, so that a short run has a value.
-  const dueStep = (): number => Math.max(0, Math.floor((nowMs() - startAtMs - QUERY_DELAY_MS) / intervalMs));
-  const doneSeconds = nowMs() - startAtMs < 2 * POLL_MS ? null : await options.queriedSeconds();
-  let next = doneSeconds === null ? 0 : Math.round((1000 * doneSeconds) / intervalMs) + 1;
-  let waiting: number[] = [];
-  while (isObserver()) {
-    const due = dueStep();
-    for (next = Math.max(next, due - MAX_MISSED); next <= due; next++) waiting.push(next);
-    waiting = waiting.slice(-MAX_MISSED);
-    const step = waiting.pop();
-    if (step === undefined) {
-      await sleep(Math.max(1, startAtMs + next * intervalMs + QUERY_DELAY_MS - nowMs()), null, { signal });
-      continue;
-    }
-    const atMs = startAtMs + step * intervalMs;
-    observed({ atMs, ...observationOf(await ask(prometheus, atMs, { driver, network, secrets }, signal)) });
-  }
-}
-
-function observationOf(answers: readonly Answer[]): Omit<Observation, "atMs"> {
-  const values: Record<string, number> = {};
-  let error: string | null = null;
-  for (const [name, value] of answers) {
-    if (typeof value === "string") error ??= `the query ${name} ${value}`;
-    else if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) values[name] = value;
-    else error ??= `the query ${name} gives ${value}, which cannot be recorded`;
-  }
-  return { isQueried: true, values, error };
+  const summary = nowMs() - startAtMs < 2 * POLL_MS ? null : await options.summary();
+  // An earlier observer has made the last query.
+  if (summary?.state === "finished")
+    return options.observed({ atMs: nowMs(), isQueried: true, role: "last", values: {}, error: null });
+  const doneSeconds = summary?.observed?.queriedSeconds;
+  const querier = new Querier({
+    ...options,
+    queries: prometheus.queries,
+    intervalMs,
+    startAtMs,
+    sleep: (ms) => sleep(ms, undefined, { signal }),
+    ask: (queries, atMs) => ask({ ...prometheus, queries }, atMs, { driver, network, secrets }, signal),
+  });
+  await querier.run(doneSeconds === undefined ? 0 : Math.round((1000 * doneSeconds) / intervalMs) + 1);
 }

@@ -14,6 +14,8 @@ import { requestOf, send } from "./scrape.ts";
 /** A proxy may answer with a whole page, of which this much is shown. */
 const MAX_SHOWN_CHARS = 300;
 
+export const NO_SERIES = "gives no series";
+
 /** What this agent needs to reach the server. */
 export interface Access {
   readonly driver: HttpDriver;
@@ -37,9 +39,11 @@ export function ask(
   const token = user === undefined && secret !== "" ? secret : null;
   // A proxy's error may repeat the header that it has refused.
   const mask = maskOf([secret, user === undefined ? "" : Buffer.from(`${user}:${secret}`).toString("base64")]);
-  setMaxListeners(2 * MAX_QUERIES, signal);
+  setMaxListeners(3 * MAX_QUERIES, signal);
   const answers = Object.entries(queries).map(async ([queryName, query]): Promise<Answer> => {
-    const address = new URL(`${url}/api/v1/query?${new URLSearchParams({ query, time: (atMs / 1000).toFixed(3) })}`);
+    // Without `nocache`, VictoriaMetrics answers for 30 s ago. Other stores ignore it.
+    const fields = new URLSearchParams({ query, time: (atMs / 1000).toFixed(3), nocache: "1" });
+    const address = new URL(`${url}/api/v1/query?${fields}`);
     if (user !== undefined) {
       address.username = encodeURIComponent(user);
       address.password = encodeURIComponent(secret);
@@ -53,14 +57,18 @@ export function ask(
 function valueOf(exchange: Exchange): number | string {
   if (exchange.error !== null) return `could not reach Prometheus (${exchange.error}: ${exchange.reason()})`;
   const text = exchange.body.toString();
-  const { status, error, data } = mapOrEmpty(orElse((): unknown => JSON.parse(text), null));
+  const { status, error, data, warnings, isPartial } = mapOrEmpty(orElse((): unknown => JSON.parse(text), null));
   if (status === "error") return `was refused by Prometheus: ${String(error)}`;
   const { resultType, result } = mapOrEmpty(data);
   if (exchange.status !== 200 || !Array.isArray(result))
     return `got no answer of Prometheus, but the status ${exchange.status}: ${text.trim()}`;
+  // Prometheus 2.48 also lists mere hints among its warnings. Later releases have a list of their own for those.
+  const problems = (Array.isArray(warnings) ? warnings : []).filter((one) => !String(one).startsWith("PromQL info"));
+  if (problems.length > 0 || isPartial === true)
+    return `got only a partial answer: ${problems.join("; ") || "a part of the store did not respond"}`;
   if (resultType === "scalar") return numberOf(result);
   if (resultType !== "vector") return `gives a ${String(resultType)}, but must give a single number`;
-  if (result.length === 0) return 'gives no series; check its names, or add "or vector(0)" if they appear later';
+  if (result.length === 0) return NO_SERIES;
   const [first, second] = result.slice(0, 2).map(mapOrEmpty);
   if (second === undefined) return numberOf(first!["value"]);
   const examples = [first!, second].map(({ metric }) => JSON.stringify(metric)).join(" and ");

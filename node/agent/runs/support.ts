@@ -2,8 +2,10 @@
 // target. Other runs never load this file.
 
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
-import type { MemberRecord, RunSpec } from "../../core/records.ts";
+import type { MemberRecord, RunRecord, RunSpec } from "../../core/records.ts";
+import { judgedQueriesOf, observedUntilMs } from "../../core/runs/query-wait.ts";
 import { setupDataOf } from "../../core/runs/renewal-record.ts";
+import { endAtMs } from "../../core/runs/run-record.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
@@ -11,6 +13,7 @@ import type { Network } from "../../mesh/network.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { networkOf } from "../../net/network.ts";
 import { secretNames } from "../../plan/secret-names.ts";
+import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
@@ -20,6 +23,9 @@ import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
 import { SecretsDirectory } from "./secrets.ts";
 import { SetupResults } from "./setup-results.ts";
+
+/** An observation that is over holds its connections for up to this long. */
+const END_POLL_MS = 250;
 
 export interface SupportOptions extends Omit<RunWorkOptions, "preparations" | "setupResults"> {
   readonly config: CheckedConfig;
@@ -105,25 +111,38 @@ export class RunSupport {
     const { config, nowMs } = this.#options;
     const secrets = await new SecretsDirectory(config.secretsDir, config.ownKeyFiles).read(secretNames(plan));
     const network = networkOf(plan, { files: this.store.inMemory(plan.files ?? {}), secrets });
-    const [{ HttpDriver }, { ask }] = await Promise.all([
+    const [{ HttpDriver }, { ask, NO_SERIES }] = await Promise.all([
       import("../../protocols/http/driver.ts"),
       import("../observe/queries.ts"),
     ]);
     const driver = new HttpDriver(new TargetGuard(config.guard));
     const asked = ask(prometheus, nowMs(), { driver, network, secrets }, new AbortController().signal);
     // A value of NaN is accepted, because a ratio of two rates has it until the load begins.
-    return (await asked.finally(() => driver.close())).flatMap(([name, value]) =>
-      typeof value === "string" ? [{ path: `observe.queries.${name}`, line: 1, column: 1, message: value }] : [],
-    );
+    return (await asked.finally(() => driver.close())).flatMap(([name, value]) => {
+      if (typeof value !== "string") return [];
+      const advice =
+        value === NO_SERIES ? '; check its names, or add "or vector(0)" to a count that appears later' : "";
+      return [{ path: `observe.queries.${name}`, line: 1, column: 1, message: value + advice }];
+    });
   }
 
-  /** Observes a run's target whenever this agent is the one chosen to do so, until `stopObserving` is called. */
+  /** Observes a run's target whenever this agent is the one chosen to do so, until the run needs no more readings. */
   observe(run: string, plan: Plan): void {
     if (plan.observe === undefined || this.#observed.has(run)) return;
     const { config, shell, log, nowMs } = this.#options;
     const ended = new AbortController();
     this.#observed.set(run, ended);
     const inputs = this.preparations.inputsOf(run);
+    const timeOf = (read: (record: RunRecord) => number): number => {
+      const record = shell.machine.runs.get(run);
+      return record === undefined ? -Infinity : read(record);
+    };
+    // The engine's end is no guide, because the run may go on at other agents, and then waits for its queries.
+    const timer = setInterval(() => nowMs() >= timeOf(observedUntilMs) && ended.abort(), END_POLL_MS).unref();
+    ended.signal.addEventListener("abort", () => {
+      clearInterval(timer);
+      this.#observed.delete(run);
+    });
     // Scrapes and queries take turns, and an error of either is logged once.
     const lastErrors = new Map<boolean, string | null>();
     observe(plan.observe, {
@@ -134,27 +153,24 @@ export class RunSupport {
       isObserver: () => shell.machine.isObserver(run),
       nowMs,
       startAtMs: () => shell.machine.runs.get(run)?.control.startAtMs ?? Infinity,
-      queriedSeconds: async () =>
-        (await this.#options.summaryOf(run).catch(() => null))?.observed?.queriedSeconds ?? null,
+      endAtMs: () => timeOf(endAtMs),
+      judged: Array.from(judgedQueriesOf(plan), (metric) => metric.slice(TARGET_PREFIX.length)),
+      summary: () => this.#options.summaryOf(run).catch(() => null),
       observed: (observation) => {
         const { error, isQueried = false } = observation;
         if (lastErrors.size === 0) log.info({ run }, "this agent observes the target");
         if (error !== null && error !== lastErrors.get(isQueried))
           log.warn({ run }, `the target could not be observed: ${error}`);
         lastErrors.set(isQueried, error);
-        this.#options.metrics.observed(run, observation);
+        if (nowMs() < timeOf(endAtMs)) this.#options.metrics.observed(run, observation);
         shell.input({ kind: "observed", run, ...observation });
+        if (observation.role === "last") ended.abort();
       },
     }).catch((err: unknown) => log.error({ run, err }, "the target is no longer observed"));
   }
 
-  stopObserving(run: string): void {
-    this.#observed.get(run)?.abort();
-    this.#observed.delete(run);
-  }
-
   close(): void {
-    for (const run of this.#observed.keys()) this.stopObserving(run);
+    for (const ended of this.#observed.values()) ended.abort();
     this.preparations.close();
     this.#files.close();
     this.store.close();

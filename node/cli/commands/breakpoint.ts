@@ -22,8 +22,8 @@ import { zonesNeededBy } from "../../plan/zones.ts";
 import { sourcesOf } from "../../summary/comparing/moved.ts";
 import { findingsOf } from "../../summary/judging/findings.ts";
 import { exitCode, lenientExitCode, withOutcome } from "../../summary/judging/judge.ts";
+import { withoutReadings } from "../../summary/judging/thresholds.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
-import { isQueried } from "../../summary/metrics.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { lagWarnings } from "../breakpoint/lag.ts";
@@ -166,14 +166,12 @@ async function search(
       const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
       if (run === null) return EXIT.stoppedByPerson;
       const summary = await untilEnded(run, differences, stopping.signal, observing);
-      if (!isJudged(summary)) {
+      const measured = stepOf(summary, rate, durationMs, range.isUsers);
+      if (!isJudged(summary, measured)) {
         if (summary.state !== "stopped" || summary.differences) text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
       }
-      const step = {
-        ...stepOf(summary, rate, durationMs, range.isUsers),
-        ...sourcesOf({ ...summary, ...observing?.end(summary) }),
-      };
+      const step = { ...measured, ...sourcesOf({ ...summary, ...observing?.end(summary) }) };
       for (const { metric, noData } of steps.length + repeats === 0 ? summary.thresholds : [])
         if (noData) warn(`the threshold on ${metric} had no data in the first step`, io);
       const level = `${rate}${range.isUsers ? " users" : "/s"}`;
@@ -215,14 +213,13 @@ function reportEarlier(summary: Summary | null, text: NodeJS.WritableStream): nu
 }
 
 /** Returns false if a step's run has ended in a way that says nothing about the rate. */
-function isJudged(summary: Summary): boolean {
+function isJudged(summary: Summary, { passed }: Step): boolean {
   const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
   const isOtherTest = findingsOf(summary).some(({ claim }) => claim === "test");
   const hasFault = summary.refusals?.length || isOtherTest || summary.failedIterations?.dataExhausted;
-  // If Prometheus gave no value, the failed threshold says nothing about the target.
-  const failed = summary.thresholds.filter(({ ok, level }) => !ok && level !== "warn");
-  const isBlind =
-    failed.length > 0 && failed.every(({ metric, value }) => value === null && isQueried(summary, metric));
+  // A step has not passed if a threshold has not seen it. It may have failed for another reason, though.
+  const lacksReadings = withoutReadings(summary).length > 0 && passed;
+  const isBlind = summary.abort?.cause === "blind" || lacksReadings;
   return (JUDGED.includes(lenientExitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind;
 }
 

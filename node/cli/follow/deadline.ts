@@ -122,6 +122,7 @@ export class Deadline {
     const last = this.#last;
     if (last === null || this.#silentTicks >= NOTE_AFTER_TICKS) return "an agent to send the run's results";
     if (hasEnded(last)) return "the results of agents that had reported before";
+    if (last.phase === "queries") return "Prometheus to have the end of the load";
     if (last.phase !== undefined) return last.phase === "files" ? "the agents to get ready" : `the ${last.phase}`;
     return last.state === "scheduled"
       ? "the run to start, which needs enough agents"

@@ -2,6 +2,7 @@
 
 import { PHASES } from "../../metrics/results.ts";
 import { ENDPOINT, valueOf } from "../../metrics/series/endpoints.ts";
+import { MENDED_READINGS } from "../../metrics/series/observed.ts";
 import {
   CHECKS,
   type Counter,
@@ -234,10 +235,11 @@ export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summar
   const { all } = readings.tableOf(SCRAPES);
   const failed = all.filter((series) => tagOf(series, "error") !== "");
   const total = (list: typeof all): number => sum(list.map(({ value }) => (value as Counter).sum));
-  const error = failed.length === 0 ? {} : { error: tagOf(failed[0]!, "error") };
+  const stillFailed = Math.max(0, total(failed) - total(readings.tableOf(MENDED_READINGS).all));
+  const error = stillFailed === 0 ? {} : { error: tagOf(failed[0]!, "error") };
   const times = readings.read(QUERIED_AT);
   const queried = times?.type === "gauge" && { queriedSeconds: round(times.max) };
-  return { observed: { scrapes: total(all), failed: total(failed), ...error, ...queried } };
+  return { observed: { scrapes: total(all), failed: stillFailed, ...error, ...queried } };
 }
 
 /** Returns the planned names in plan order, followed by the other recorded names in alphabetical order. */

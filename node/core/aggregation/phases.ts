@@ -1,6 +1,7 @@
 // Builds the parts of the summary that tell how a run was prepared, set up, aborted and torn down.
 
 import { MAX_REFUSALS, type Unready } from "../../metrics/results.ts";
+import { QUERIES_ENDED } from "../../metrics/series/observed.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { hasUnknownRate } from "../../plan/schedule/ceilings.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
@@ -8,6 +9,7 @@ import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
 import { needsPreparation, needsTeardown, neverReady } from "../runs/phase-record.ts";
+import { needsEndOfQueries, observedUntilMs } from "../runs/query-wait.ts";
 import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
@@ -20,7 +22,7 @@ type Phases = Pick<
   "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "rateCeiling"
 >;
 
-/** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown has ended. */
+/** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown and the queries have ended. */
 export function phasesOf(
   run: RunRecord,
   members: Members,
@@ -37,15 +39,21 @@ export function phasesOf(
     ...(unready.length > 0 && { unready }),
     ...(rate && hasUnknownRate(run.spec.plan) && { rateCeiling: { limit: rate.limit, agent: rate.agent } }),
   };
-  if (!needsPreparation(run.spec)) return { state: loadState, ...ofAnyRun };
   const isLoadOver = hasEnded(loadState);
+  const isQuerying =
+    isLoadOver &&
+    needsEndOfQueries(run) &&
+    nowMs < observedUntilMs(run) &&
+    merged.readings.read(QUERIES_ENDED) === null;
+  const ofQueries = isQuerying ? ({ state: "running", phase: "queries" } as const) : { state: loadState };
+  if (!needsPreparation(run.spec)) return { ...ofQueries, ...ofAnyRun };
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
   const isPreparing = startAtMs === null && lineage !== null && !awaitsTurn(run) && isActive(run, nowMs);
   const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
   const setupEndMs = Math.min(nowMs, endAtMs(run));
   const teardownEndMs = Math.min(nowMs, teardownUntilMs(run));
   return {
-    state: isTearingDown ? "running" : loadState,
+    ...(isTearingDown ? { state: "running" } : ofQueries),
     ...(phase && { phase }),
     ...(setup && { setup: attemptOf(setup, { outcome: isPreparing ? "running" : "cancelled" }, setupEndMs, nameOf) }),
     ...renewalsOf(run, nameOf),
@@ -55,6 +63,11 @@ export function phasesOf(
       }),
     ...ofAnyRun,
   };
+}
+
+/** Returns whether a run that has not ended has only its teardown or its last queries left. */
+export function isAfterLoad({ phase }: Pick<Summary, "phase">): boolean {
+  return phase === "teardown" || phase === "queries";
 }
 
 function renewalsOf(
@@ -80,7 +93,7 @@ export function endsWithinOf(run: RunRecord, nowMs: number): Pick<Summary, "ends
   if (control.stopAtMs === null && (control.startAtMs === null || isForever(durationMs(spec.plan)))) return {};
   const isTeardownAhead = needsTeardown(run) && control.teardown === undefined;
   const teardownMs = isTeardownAhead ? phaseTimeoutMs(spec.plan, "teardown")! : 0;
-  const untilMs = Math.max(closedAtMs(run), teardownUntilMs(run) + teardownMs);
+  const untilMs = Math.max(closedAtMs(run), teardownUntilMs(run) + teardownMs, observedUntilMs(run));
   return { endsWithinSeconds: Math.max(0, Math.ceil((untilMs - nowMs) / 1000)) };
 }
 

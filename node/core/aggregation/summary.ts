@@ -74,6 +74,7 @@ import { crossedInWindow, type ThresholdInput, evaluateThreshold } from "./thres
 import { timelineOf } from "./timeline.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
+import { type Seen, unseenOf } from "./unseen.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { intervalsAfterWarmUp } from "./warm-up.ts";
 import { zonesOf } from "./zones.ts";
@@ -125,15 +126,21 @@ export function summarise(
   const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
+  const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   const ofTool = toolFieldsOf?.(merged, plan, clock.isFinal ? { seconds: secondsOf({}), iterations } : null);
-  const thresholds = thresholdsOf(record, evidence, secondsOf, ofTool?.thresholds);
+  const thresholds = thresholdsOf(
+    record,
+    evidence,
+    secondsOf,
+    { state, elapsedMs: clock.elapsedMs },
+    ofTool?.thresholds,
+  );
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
   const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, members);
   const vuLedger = vuLedgerOf(record, merged, clock.elapsedMs, complete, gaps.unreported);
-  const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
   const timeSeries = seriesOf(run, members, during(merged, clock), clock, complete, vuLedger, rest.seriesAfter);
   const facts = { plan, merged, agents, iterations, vuLedger, unreported: gaps.unreported ?? [] };
@@ -176,15 +183,22 @@ export function summarise(
 }
 
 function thresholdsOf(
-  { spec, control: { crossing } }: RunRecord,
+  run: RunRecord,
   evidence: Omit<ThresholdInput, "seconds">,
   secondsOf: RateSeconds,
+  progress: Pick<Seen, "state" | "elapsedMs">,
   ofTool: Summary["thresholds"] = [],
 ): Summary["thresholds"] {
+  const { spec, control } = run;
+  const { crossing } = control;
+  const seen = { ...progress, run, readings: evidence.merged.readings };
   const own = spec.plan.thresholds.map((threshold, index) =>
     index === crossing?.threshold
       ? crossedInWindow(threshold, crossing)
-      : evaluateThreshold(threshold, { ...evidence, seconds: secondsOf(threshold.tags) }),
+      : {
+          ...evaluateThreshold(threshold, { ...evidence, seconds: secondsOf(threshold.tags) }),
+          ...unseenOf(threshold, seen),
+        },
   );
   // Whoever has written thresholds expects to see those, so a default one joins them only when it matters.
   const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings);
@@ -356,7 +370,8 @@ function waitOf(
 
 function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdict"] {
   if (thresholds.every((one) => one.default && one.ok)) return "none";
-  return thresholds.every(({ ok, level }) => ok || level === "warn") ? "pass" : "fail";
+  const deciding = thresholds.filter(({ level }) => level !== "warn");
+  return deciding.some(({ ok }) => !ok) ? "fail" : deciding.some(({ unseen }) => unseen) ? "none" : "pass";
 }
 
 /** Returns the number of series intervals on which every working agent had reported by `askedAtMs`. */

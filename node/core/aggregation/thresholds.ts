@@ -1,6 +1,6 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { INTERNAL_PREFIX, SCRAPES, type Counter } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, type Counter } from "../../metrics/series/series.ts";
 import { bucketOf, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
 import { isOnTarget } from "../../plan/syntax/thresholds.ts";
@@ -82,12 +82,9 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   const { merged, reportedFraction } = input;
   // A threshold without data passes during the run, because its scenario may not have started yet.
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
-  // If observing the target failed, its thresholds fail, because no data does not mean that the limits were kept.
-  if (value === null && isOnTarget(threshold)) {
-    const hasFailed = merged.readings.tableOf(SCRAPES).all.some(({ tags }) => tags.length > 0);
-    if (hasFailed || (threshold.isQueried && input.isInterrupted !== true)) return false;
-  }
-  const isZero = input.countsAsK6 === true && threshold.aggregator !== "rate" && !isOnTarget(threshold);
+  // A gauge of the target says nothing without readings, which unseen.ts points out.
+  if (value === null && isOnTarget(threshold)) return true;
+  const isZero = input.countsAsK6 === true && threshold.aggregator !== "rate";
   if (value === null) {
     const isExcused = input.isInterrupted === true && countOf(merged.readings.requests.all, "failed") === 0;
     return (isExcused || !isUnanswered(threshold, merged.readings)) && (!isZero || compare(0, threshold));

@@ -1,13 +1,14 @@
-// Ends a run before its planned end: if an `abortOnFail` threshold fails, if all of its fixed iterations have completed,
+// Ends a run before its planned end: if an `abortOnFail` threshold fails or is blind, if its fixed iterations have completed,
 // if its measured load passes a ceiling, or if the allow-list refuses all its requests. The first members in hash order are
 // the run's monitors. Each checks every two seconds, and any one of them can end the run.
 
 import { MAX_REFUSALS } from "../../metrics/results.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Plan } from "../../plan/types.ts";
+import { isAfterLoad } from "../aggregation/phases.ts";
 import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { RunId, RunRecord } from "../records.ts";
+import type { Abort, RunId, RunRecord } from "../records.ts";
 import { amended, endAtMs, hasEnded, isActive, isDraining, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
@@ -17,6 +18,8 @@ import { measuredAbort, needsMeasuring } from "./ceilings.ts";
 
 /** For this long after the end, no threshold aborts a run. With less, a run that ends as planned could count as aborted. */
 const FINAL_REPORTS_MS = 1000;
+/** A threshold must be found blind for this long. Nobody observes without a quorum, so the observer needs time to catch up. */
+const CONFIRM_BLIND_MS = 4000;
 
 export class AbortMonitor {
   readonly #runs: Runs;
@@ -25,6 +28,7 @@ export class AbortMonitor {
   readonly #nextCheckMs = new Map<RunId, number>();
   /** The runs that have sent a request, so that the allow-list cannot have refused them all. */
   readonly #sending = new Set<RunId>();
+  readonly #blindSinceMs = new Map<RunId, number>();
 
   constructor(runs: Runs, membership: Membership) {
     this.#runs = runs;
@@ -62,7 +66,7 @@ export class AbortMonitor {
    */
   verdict(run: RunRecord, summary: Summary, nowMs: number): RunRecord | null {
     const isAfterEnd = nowMs >= endAtMs(run);
-    const isOver = hasEnded(summary.state) || summary.phase === "teardown";
+    const isOver = hasEnded(summary.state) || isAfterLoad(summary);
     if (isAfterEnd && isOver) this.#nextCheckMs.set(run.spec.id, Number.POSITIVE_INFINITY);
     // Right after its end, a run without any iterations left is still waiting for the final reports.
     if (isAfterEnd && (isOver || !isDraining(run, nowMs) || nowMs < endAtMs(run) + FINAL_REPORTS_MS)) return null;
@@ -78,19 +82,39 @@ export class AbortMonitor {
     if (hasRequests(summary)) this.#sending.add(run.spec.id);
     const isFinished =
       summary.state === "finished" ||
-      summary.phase === "teardown" ||
+      isAfterLoad(summary) ||
       (!isAfterEnd && isAllRefused(timedPlanOf(run), summary, elapsedMs));
     const { self } = this.#membership;
     // A finished run has nothing left to abort, even if a threshold fails.
     if (isFinished) return amended(run, { stopAtMs: nowMs, stopReason: "finished" }, self);
     const overCeiling = isAfterEnd ? null : measuredAbort(run, summary, nowMs);
     if (overCeiling !== null) return amended(run, overCeiling, self);
-    return failed ? amended(run, { stopAtMs: nowMs, stopReason: "aborted", interruptedAtMs: nowMs }, self) : null;
+    const abort = failed || isAfterEnd ? null : this.#blindAbort(run, summary, nowMs);
+    if (!failed && abort === null) return null;
+    return amended(
+      run,
+      { stopAtMs: nowMs, stopReason: "aborted", interruptedAtMs: nowMs, ...(abort && { abort }) },
+      self,
+    );
+  }
+
+  /** An `abortOnFail` threshold without readings can no longer protect the target, so the load must not go on. */
+  #blindAbort(run: RunRecord, { thresholds }: Summary, nowMs: number): Abort | null {
+    const { id, plan } = run.spec;
+    const measuredMs = nowMs - startMsOf(run) - (plan.warmUpMs ?? 0);
+    const blind = plan.thresholds.find(
+      ({ abortOnFail, level, delayAbortEvalMs }, index) =>
+        abortOnFail && level !== "warn" && measuredMs >= delayAbortEvalMs && thresholds[index]?.unseen !== undefined,
+    );
+    if (blind === undefined) this.#blindSinceMs.delete(id);
+    if (blind === undefined || nowMs < this.#blindSinceMs.getOrInsert(id, nowMs) + CONFIRM_BLIND_MS) return null;
+    return { cause: "blind", reason: `the threshold on ${blind.metric} has abortOnFail, but got no more readings` };
   }
 
   forget(run: RunId): void {
     this.#nextCheckMs.delete(run);
     this.#sending.delete(run);
+    this.#blindSinceMs.delete(run);
   }
 
   #dueMs(run: RunRecord): number {

@@ -11,6 +11,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { LineageId, RunControl, RunId, RunRecord } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
+import { mayAwaitQueries } from "../runs/query-wait.ts";
 import { nextPlace } from "../runs/queue-record.ts";
 import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
@@ -102,7 +103,8 @@ export class Publisher {
       const interruption = !isGraceful && { interruptedAtMs: atMs };
       return this.amend(one, { stopAtMs: atMs, stopReason: "stopped", ...interruption }, nowMs);
     };
-    const draining = isGraceful ? [] : found.filter((one) => this.#runs.isOurs(one) && isDraining(one, nowMs));
+    const isClosing = (one: RunRecord): boolean => isDraining(one, nowMs) || mayAwaitQueries(one, nowMs);
+    const draining = isGraceful ? [] : found.filter((one) => this.#runs.isOurs(one) && isClosing(one));
     return {
       stopped: found.filter((one) => hadIterations || isActive(one, nowMs)).map(stop),
       draining: draining.map((one) => this.amend(one, { interruptedAtMs: nowMs }, nowMs)),

@@ -20,6 +20,7 @@ export interface Deps {
   readonly membership: Membership;
   readonly results: Results;
   readonly assignments: Assignments;
+  isObserver(run: RunRecord): boolean;
 }
 
 export class Queue {
@@ -62,6 +63,8 @@ export class Queue {
     const { runs, membership, results, assignments } = this.#deps;
     if (run.control.place === undefined || runs.aheadOf(run, nowMs).length > 0) return false;
     if (membership.agreement.outdated(nowMs).length > 0) return false;
+    // The last readings of an earlier run must not show the load of this one.
+    if (runs.all().some((other) => !isActive(other, nowMs) && this.#deps.isObserver(other))) return false;
     // An engine that never reports its end must not block the queue for good.
     return this.#closingBefore(run, nowMs - PHASE_SLACK_MS).every(
       ({ spec: { id } }) => !assignments.wasAssigned(id) || results.isDone(id, membership.self),

@@ -13,9 +13,9 @@ import {
   type Snapshot,
 } from "../../metrics/results.ts";
 import { BOTTLENECK_UTILIZATION, STRAINED_UTILIZATION } from "../../metrics/self-diagnosis.ts";
-import { mergeSeries, positionOf, union } from "../../metrics/series/merge.ts";
+import { mergeSeries, positionOf, sortSeries, union } from "../../metrics/series/merge.ts";
 import { keyOfWhere, PER_SECOND, seriesOfSlots, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
-import { INTERNAL_PREFIX, QUERIED_AT, REFUSED_HOSTS, SCRAPES, type Series } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, REFUSED_HOSTS, type Series } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
@@ -26,6 +26,7 @@ import { MAX_REASON_LENGTH, NEVER } from "../limits.ts";
 import type { MemberId, Phase, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { Problem } from "./own-problems.ts";
+import { seriesOfReading } from "./own-readings.ts";
 
 export class OwnReport {
   readonly #self: MemberId;
@@ -35,6 +36,7 @@ export class OwnReport {
   #unready: string | null = null;
   /** Only the first error is kept, so that a message that varies cannot add a series with every scrape. */
   #scrapeError: string | null = null;
+  #hasEndedQueries = false;
   /**
    * These are keyed by time interval. `#points` has the engine's newest point, and `#added` has the values that this
    * class adds to it. `#changed` lists the intervals that must be sent again.
@@ -56,6 +58,10 @@ export class OwnReport {
   /** Returns whether the engine has finished this agent's part of the run. */
   get isDone(): boolean {
     return this.#latest?.done ?? false;
+  }
+
+  get hasEndedQueries(): boolean {
+    return this.#hasEndedQueries;
   }
 
   get isEmpty(): boolean {
@@ -140,31 +146,26 @@ export class OwnReport {
     this.#unready = reason?.slice(0, MAX_REASON_LENGTH) ?? null;
   }
 
-  observe(run: RunRecord, { atMs, isQueried, values, error }: Observation): void {
+  observe(run: RunRecord, observation: Observation, nowMs: number): void {
+    const { atMs, isQueried, values, error, role } = observation;
+    this.#hasEndedQueries ||= role === "last";
     if (error !== null) this.#scrapeError ??= error.slice(0, MAX_REASON_LENGTH) || "the scrape failed";
-    const tags = error === null ? [] : [{ name: "error", value: this.#scrapeError!, isReserved: true }];
-    this.addSeries([{ metric: SCRAPES, tags, value: { type: "counter", sum: 1 } }]);
+    this.addSeries(sortSeries(seriesOfReading(run, observation, error === null ? null : this.#scrapeError, nowMs)));
     const index = intervalAt(run, atMs);
-    const gaugeOf = (metric: string, value: number): Series => ({
-      metric,
-      tags: [],
-      value: { type: "gauge", value, atMs, min: value, max: value },
-    });
-    if (isQueried) this.addSeries([gaugeOf(QUERIED_AT, (atMs - (run.control.startAtMs ?? atMs)) / 1000)]);
     for (const [name, value] of Object.entries(values)) {
-      if (!(Math.abs(value) <= Number.MAX_SAFE_INTEGER) || (value < 0 && !isQueried)) continue;
+      if (!isQueried && !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
       const metric = TARGET_PREFIX + name;
       const sketch = trendSketch([[trendBucketOf(value), 1]], value, value, value);
       // The trend gives thresholds the aggregations over all values, which a gauge lacks.
       const series: Series[] = [
         { metric: INTERNAL_PREFIX + metric, tags: [], value: { type: "trend", sketch } },
-        gaugeOf(metric, value),
+        { metric, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },
       ];
       const { warmUpMs } = run.spec.plan;
       if (warmUpMs === undefined || atMs >= (run.control.startAtMs ?? atMs) + warmUpMs) this.addSeries(series);
       const added = this.#added.get(index) ?? {};
       const observed = isQueried
-        ? { queried: { [name]: value } }
+        ? { queried: { [name]: Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value)) } }
         : { [name === "cpu" ? "targetCpu" : "targetMemory"]: value };
       this.#add(index, { ...added, ...highestObserved(added, observed) });
     }

@@ -23,8 +23,9 @@ import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
+import { observedUntilMs } from "../runs/query-wait.ts";
 import { awaitsTurn } from "../runs/queue-record.ts";
-import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
+import { closedAtMs, endAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { mergeStarts } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
@@ -130,10 +131,11 @@ export class Phases {
         this.#track(input.run).endedScenarios = input.scenarios;
         return;
       case "observed":
-        report.observe(run, input);
+        if (nowMs >= observedUntilMs(run)) return;
+        report.observe(run, input, nowMs);
         // Report now, because an engine that has run out of iterations sends no more snapshots to carry the
         // observation.
-        if (report.isDone && isActive(run, nowMs)) this.#report(run);
+        if (report.isDone) this.#report(run);
     }
   }
 
@@ -230,10 +232,15 @@ export class Phases {
   isObserver(run: RunRecord, nowMs: number): boolean {
     const { self, runs, membership } = this.#deps;
     const { startAtMs, absences = [] } = run.control;
-    if (!runs.isOurs(run) || startAtMs === null || nowMs < startAtMs || !isActive(run, nowMs)) return false;
-    const { director } = this.#track(run.spec.id);
-    const absent = new Set(absences.filter(({ untilMs }) => nowMs < untilMs).map(({ member }) => member));
-    return membership.agreement.hasLease(nowMs) && director.first(run, (id) => !absent.has(id)) === self;
+    if (!runs.isOurs(run) || startAtMs === null || nowMs < startAtMs || nowMs >= observedUntilMs(run)) return false;
+    const { director, report } = this.#track(run.spec.id);
+    const atMs = Math.min(nowMs, endAtMs(run));
+    const absent = new Set(absences.filter(({ untilMs }) => atMs < untilMs).map(({ member }) => member));
+    if (isActive(run, nowMs))
+      return membership.agreement.hasLease(nowMs) && director.first(run, (id) => !absent.has(id)) === self;
+    // An idle swarm renews no leases, and a member that has joined since the end never gets the run into its engine.
+    const tookPart = (id: MemberId): boolean => !absent.has(id) && (membership.members.get(id)?.fromMs ?? NEVER) < atMs;
+    return !report.hasEndedQueries && director.first(run, tookPart) === self;
   }
 
   /** Prepares new runs, runs the phases assigned to this agent, directs the runs that it leads, and releases ended runs. */

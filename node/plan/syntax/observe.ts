@@ -9,6 +9,9 @@ export const TARGET_PREFIX = "target_";
 /** The observer sends all queries at once in every interval, so more would load the users' Prometheus further. */
 export const MAX_QUERIES = 10;
 
+/** JSON has no infinity, so this stands for it. Sums of such values stay finite, which those of the largest number would not. */
+export const INFINITE_VALUE = 1e300;
+
 export const QUERY_NAME = /^[A-Za-z]\w{0,63}$/;
 
 const LOGIN = /^(?:[^:{}]+:)?\{\{\s*secret\.[\w.-]+\s*\}\}$/;

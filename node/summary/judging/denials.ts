@@ -11,7 +11,7 @@ import { differencesOf } from "./differences.ts";
 import { hasLostTeardown, hasRunOutOfResources, planLimits, shortfallsOf, unreachedRequests } from "./missing-load.ts";
 import { plain } from "./reason.ts";
 import { type DenyingRule, onlyIf } from "./rule.ts";
-import { crossedDefaults, crossedReasons, withoutData } from "./thresholds.ts";
+import { crossedDefaults, crossedReasons, withoutData, withoutReadings } from "./thresholds.ts";
 import { endedIterations, errorEvents, missingMessages, throwingScenarios, uncountedFailures } from "./unserved.ts";
 import { mostlyUnanswered, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
@@ -114,6 +114,18 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
     ...ownError("aborted", EXIT.abortedByThreshold, "aborted by the script"),
     when: "A script called `test.abort()`.",
     find: onlyIf(({ abort }) => abort?.exception !== true, warnings.aborted),
+  },
+  {
+    topic: "not observed",
+    when: "A threshold with `abortOnFail` got no more [readings of the target](../plans/targets.md#missing-readings).",
+    ...decides("thresholds", EXIT.rateNotMet, "not observed"),
+    find: ({ abort, observed }) => {
+      if (abort?.cause !== "blind") return [];
+      const brief = `the run was aborted, because ${abort.reason}`;
+      return [{ brief, text: observed?.error === undefined ? brief : `${brief}; ${observed.error}` }];
+    },
+    about: [],
+    explains: EVERYTHING,
   },
   {
     topic: "threshold",
@@ -305,6 +317,16 @@ const STRICT: readonly DenyingRule[] = [
   },
 ];
 
+/** This rule is not strict, because only our own options give a test such thresholds. */
+const UNSEEN: DenyingRule = {
+  topic: "not observed",
+  when: "A threshold [lacks readings of the target](../plans/targets.md#missing-readings).",
+  ...incomplete("thresholds", "not observed"),
+  weight: "untested",
+  find: onlyIf(({ state }) => state === "finished", withoutReadings),
+  about: [],
+};
+
 const OF_BASELINES: readonly DenyingRule[] = [
   {
     topic: "baseline",
@@ -329,4 +351,9 @@ const ofFinishedRuns = (rule: DenyingRule): DenyingRule => ({
   find: onlyIf(({ state }) => state === "finished", rule.find),
 });
 
-export const DENIALS: readonly DenyingRule[] = [...OF_EVERY_COMMAND, ...STRICT.map(ofFinishedRuns), ...OF_BASELINES];
+export const DENIALS: readonly DenyingRule[] = [
+  ...OF_EVERY_COMMAND,
+  ...STRICT.map(ofFinishedRuns),
+  UNSEEN,
+  ...OF_BASELINES,
+];

@@ -233,7 +233,7 @@ const OF_THE_RESULTS: readonly HarmlessRule[] = [
     "messages of another run arrived",
   ),
   warns(
-    ["not observed", "Scrapes failed, or series were left out.", "No threshold lacks them."],
+    ["not observed", "Scrapes failed, or series were left out.", "The rule on missing readings applies."],
     (one) => [...warnings.failedScrapes(one), ...warnings.unobservedTexts(one)],
     ({ observed }) =>
       observed!.failed > 0 ? "scrapes of the target's metrics failed" : "some of the target's metrics are missing",

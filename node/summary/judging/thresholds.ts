@@ -45,10 +45,25 @@ export function defaultHints(summary: Summary): string[] {
 /** These expressions hold for any value. Tests use them to get a row in the summary, or to accept all failures. */
 const ALWAYS_TRUE = /^(?:[\w().]+>=0|rate<=1)$/;
 
-export function withoutData(summary: Summary): Reason[] {
-  const empty = ownThresholds(summary).filter(
+function lackingData(summary: Summary): ThresholdResult[] {
+  return ownThresholds(summary).filter(
     (one) => lacksData(one) && one.level !== "warn" && !ALWAYS_TRUE.test(one.expression.replaceAll(" ", "")),
   );
+}
+
+/** Names each gauge of the target whose thresholds have not seen the run. */
+export function withoutReadings(summary: Summary): Reason[] {
+  const byMetric = new Map(lackingData(summary).flatMap(({ metric, unseen }) => (unseen ? [[metric, unseen]] : [])));
+  const error = summary.observed?.error;
+  return Array.from(byMetric, ([metric, { missing, due, end }]) => {
+    const counts = missing > 0 ? [`${missing} of its ${due} readings`] : [];
+    const brief = `the threshold on ${metric} lacks ${[...counts, ...(end ? ["the end of the run"] : [])].join(" and ")}`;
+    return { brief, text: `${brief}; ${error ?? "they were NaN, or no agent could take them"}` };
+  });
+}
+
+export function withoutData(summary: Summary): Reason[] {
+  const empty = lackingData(summary).filter(({ unseen }) => unseen === undefined);
   const names = [...new Set(empty.map(({ metric }) => metric))];
   const brief = `${empty.length === 1 ? "the threshold" : "the thresholds"} on ${firstNames(names.map(briefName), MAX_NAMES)} had no data`;
   return names.map((name) => ({

@@ -28,6 +28,7 @@ async function observed(responses: readonly (string | number)[], policy = { loop
       isObserver: () => true,
       nowMs: Date.now,
       startAtMs: () => 0,
+      endAtMs: () => Infinity,
       observed: (one) => observations.push(one) === responses.length && ended.abort(),
     },
   );

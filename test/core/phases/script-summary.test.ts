@@ -159,8 +159,9 @@ describe("an observed target", () => {
     assert.deepEqual(summary.observed, { scrapes: 3, failed: 0 });
   });
 
-  it("fails its thresholds if every scrape failed", () => {
+  it("has not passed if every scrape failed", () => {
     const summary = observed([{ error: "status 404" }, { error: "status 500" }], [threshold("max<70", "target_cpu")]);
-    assert.deepEqual([summary.observed, summary.verdict], [{ scrapes: 2, failed: 2, error: "status 404" }, "fail"]);
+    assert.deepEqual(summary.observed, { scrapes: 2, failed: 2, error: "status 404" });
+    assert.deepEqual([summary.thresholds[0].unseen, exitCode(summary)], [{ missing: 1, due: 1 }, 111]);
   });
 });
