@@ -252,3 +252,23 @@ test("a target that starts cold is slow until its answers become prompt", () => 
     [["slow", 0, 10]],
   );
 });
+
+for (const [status, isPeriod] of [
+  [404, false],
+  [401, false],
+  [429, true],
+  [500, true],
+  [503, true],
+])
+  test(`an endpoint that is asked for a while and only gives ${status} is ${isPeriod ? "a period" : "a wrong request"}`, () => {
+    const names = ["/a"];
+    const target = ({ name, atMs }) => {
+      names[1] = atMs >= 15_000 && atMs < 25_000 ? "/b" : "/a";
+      return name === "/b" ? { ...FAST, status } : FAST;
+    };
+    const { timeline = [] } = summarised({ target, names });
+    assert.deepEqual(
+      timeline.map(({ kind, detail }) => [kind, detail]),
+      isPeriod ? [["errors", `status ${status}`]] : [],
+    );
+  });
