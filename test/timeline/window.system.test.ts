@@ -122,12 +122,28 @@ it("the timeouts of an agent that was off the network abort no run after it has 
 });
 
 it("a window that has too few samples is doubled, so a slow target aborts a run of a few users", () => {
-  const slow = { what: "slow", size: 4000, atS: 10, forS: SECONDS };
+  const slow = { what: "slow", size: 1900, atS: 10, forS: SECONDS };
   const thresholds = { http_req_duration: [{ threshold: "p(90)<400", abortOnFail: true, window: "3s" }] };
   const run = { ...draw(1), agents: 3, isOpen: false, size: 6, causes: [slow], isNoisy: false, thresholds };
   const [summary] = simulate(run, SECONDS);
   assert.deepEqual([summary.state, summary.thresholds[0].windowSeconds > 3], ["aborted", true]);
 });
+
+for (const [metric, threshold, isOpen] of [
+  ["http_req_failed", "rate<0.1", true],
+  ["http_req_duration", "p(95)<400", false],
+])
+  it(`${metric} aborts a run whose target freezes long before the requests time out`, () => {
+    const thresholds = { [metric]: [{ threshold, abortOnFail: true, window: "4s" }] };
+    const causes = [{ what: "freezes", atS: 10, forS: SECONDS }];
+    const [summary] = simulate({ ...draw(1), agents: 3, isOpen, size: 6, causes, isNoisy: false, thresholds }, 30);
+    const { state, durationSeconds } = summary;
+    assert.deepEqual(
+      [state, durationSeconds > 12, durationSeconds < 19],
+      ["aborted", true, true],
+      `${durationSeconds} s`,
+    );
+  });
 
 it("agents that are all paused again and again still abort their run", () => {
   const errors = { what: "502", atS: 15, forS: SECONDS };

@@ -12,10 +12,11 @@ import {
   type Totals,
   type Unready,
 } from "../../metrics/results.ts";
+import { isOfRenewal, withRenewalsIncluded } from "../../metrics/series/renewals.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { isOfWarmUp, withWarmUpIncluded } from "../../metrics/series/warm-up.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
-import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
+import { type PlannedRequest, requestsOf, type Tags } from "../../plan/requests.ts";
 import { peakRateOf } from "../../plan/schedule/scaling.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { queriedMetricsOf } from "../../plan/syntax/observe.ts";
@@ -71,6 +72,8 @@ export interface Merged {
   readonly readings: Readings;
   /** The series with the warm-up. In a run without one, these are the `readings`. */
   wholeReadings(): Readings;
+  /** The series for a threshold with these tags. A failed renewal is repeated, so it counts only where it is selected. */
+  readingsFor(tags: Tags): Readings;
   /** `status` counts the responses by status code, and `errors` counts the errors by kind. */
   readonly status: ReadonlyMap<number, number>;
   readonly errors: ReadonlyMap<string, number>;
@@ -82,6 +85,17 @@ export interface Merged {
   readonly recent: readonly Interval[];
   readonly delivery: Delivery["rows"] | null;
 }
+
+/** These tags do not say which steps a threshold means, so they select no renewal. */
+const OF_ANY_STEP: ReadonlySet<string> = new Set([
+  "status",
+  "expected_response",
+  "error_code",
+  "method",
+  "protocol",
+  "proto",
+  "zone",
+]);
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
 export function merge(
@@ -96,7 +110,9 @@ export function merge(
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals(1).scenarios;
   const { warmUpMs } = plan;
-  const recorded = withUnansweredStreamsFailed(totals.series ?? []);
+  const marked = withUnansweredStreamsFailed(totals.series ?? []);
+  const isRenewed = plan.renewEveryMs !== undefined;
+  const recorded = isRenewed ? withRenewalsIncluded(marked) : marked;
   const measuredOf = warmUpMs === undefined ? null : totalsAfterWarmUp(recorded);
   const scenarios = plan.scenarios.map((scenario, i) => {
     const own = totals.scenarios[i] ?? nothing!;
@@ -121,7 +137,13 @@ export function merge(
   const measured = warmUpMs === undefined ? recorded : recorded.filter((one) => !isOfWarmUp(one));
   const readings = readingsOf(measured, "measured", intervalsAfterWarmUp(plan, intervals));
   let whole = warmUpMs === undefined ? readings : undefined;
+  let ofLoad = recorded === marked ? readings : undefined;
+  const isOfLoad = (one: Series): boolean => !isOfRenewal(one) && !isOfWarmUp(one);
   return {
+    readingsFor: (tags) =>
+      Object.keys(tags).every((name) => OF_ANY_STEP.has(name))
+        ? (ofLoad ??= readingsOf(marked.filter(isOfLoad), "measured", intervalsAfterWarmUp(plan, intervals)))
+        : readings,
     scenarios,
     planned,
     readings,

@@ -201,7 +201,7 @@ function thresholdsOf(
         },
   );
   // Whoever has written thresholds expects to see those, so a default one joins them only when it matters.
-  const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readings);
+  const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readingsFor({}));
   return [...own, ...ofTool, ...defaults.filter(({ ok }) => !ok || own.length + ofTool.length === 0)];
 }
 
@@ -273,7 +273,7 @@ function outcomesOf(
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
     failures: failuresOf(merged),
     ...throwingFlowsOf(merged),
-    ...unjudgedOf(thresholds, merged.readings),
+    ...unjudgedOf(thresholds, merged.readingsFor({})),
   };
 }
 

@@ -28,7 +28,7 @@ export interface ThresholdInput {
 
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, tags, expression, aggregator, level } = threshold;
-  const { readings } = input.merged;
+  const readings = input.merged.readingsFor(tags);
   const source = sourceOf(threshold, readings);
   const reading = readings.read(source, tags);
   // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
@@ -86,8 +86,9 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   if (value === null && isOnTarget(threshold)) return true;
   const isZero = input.countsAsK6 === true && threshold.aggregator !== "rate";
   if (value === null) {
-    const isExcused = input.isInterrupted === true && countOf(merged.readings.requests.all, "failed") === 0;
-    return (isExcused || !isUnanswered(threshold, merged.readings)) && (!isZero || compare(0, threshold));
+    const readings = merged.readingsFor(threshold.tags);
+    const isExcused = input.isInterrupted === true && countOf(readings.requests.all, "failed") === 0;
+    return (isExcused || !isUnanswered(threshold, readings)) && (!isZero || compare(0, threshold));
   }
   return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
 }

@@ -24,6 +24,7 @@ const NO_COUNT: Reading = { type: "counter", sum: 0 };
 /** These series exist only in the responses to a poll. Their tags are the threshold's index in the plan and the window's length. */
 const IN_WINDOW = "loadswarm.window";
 const PARTIAL = "loadswarm.window_partial";
+const HANGS = "loadswarm.window_hangs";
 
 /** What one member has for one threshold. */
 export interface WindowPart {
@@ -32,6 +33,8 @@ export interface WindowPart {
   readonly hasReturned: boolean;
   /** Some load of that time may be in no member's part. */
   readonly isPartial: boolean;
+  /** Some requests have hung for the whole window, so a longer one would only add the time before that. */
+  readonly hangs: boolean;
 }
 
 /** Returns the lengths that a threshold's window may take, shortest first. */
@@ -66,12 +69,16 @@ function sketchDifference(later: SketchData, earlier: SketchData): SketchData {
 export function seriesOfPart(
   index: number,
   lengthMs: number,
-  { reading, hasReturned, isPartial }: WindowPart,
+  { reading, hasReturned, isPartial, hangs }: WindowPart,
 ): Series[] {
   const window = { length: String(lengthMs), threshold: String(index) };
   const tags = reservedTags({ length: window.length, returned: String(hasReturned), threshold: window.threshold });
-  const partial: Series = { metric: PARTIAL, tags: reservedTags(window), value: { type: "counter", sum: 1 } };
-  return [...(reading === null ? [] : [{ metric: IN_WINDOW, tags, value: reading }]), ...(isPartial ? [partial] : [])];
+  const marks = [...(isPartial ? [PARTIAL] : []), ...(hangs ? [HANGS] : [])].map((metric): Series => ({
+    metric,
+    tags: reservedTags(window),
+    value: { type: "counter", sum: 1 },
+  }));
+  return [...(reading === null ? [] : [{ metric: IN_WINDOW, tags, value: reading }]), ...marks];
 }
 
 /**
@@ -91,7 +98,7 @@ export function crossingOf(
     const own = ofThreshold.filter((one) => tagOf(one, "length") === String(windowMs));
     const parts = own.filter(({ metric }) => metric === IN_WINDOW);
     const all = sumOf(parts) ?? (readings.typeOf(threshold.metric) === "counter" ? NO_COUNT : null);
-    if (!hasEnough(all, threshold, plan)) continue;
+    if (!hasEnough(all, threshold, plan) && !own.some(({ metric }) => metric === HANGS)) continue;
     const steady = sumOf(parts.filter((one) => tagOf(one, "returned") === "false"));
     // Too small a count may only mean that a part is missing.
     const isCount = all?.type === "counter" || threshold.aggregator === "count";

@@ -20,7 +20,7 @@ const EMPTY_ZONE = `${INTERNAL_PREFIX}empty`;
 
 /** Returns an agent's extra series for its zone: its request totals, and the values for that zone's thresholds. */
 export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Snapshot, zone: string): Series[] {
-  const { readings } = merge(plan, [{ ...snapshot, points: [] }], NOTHING_ADDED_UP, control.stopReason);
+  const { readings, readingsFor } = merge(plan, [{ ...snapshot, points: [] }], NOTHING_ADDED_UP, control.stopReason);
   const series = new Map<string, Series>();
   const add = (metric: string, value: Reading | null, tags = {}): void => {
     const key = zoneKeyOf(metric, { ...tags, zone });
@@ -33,7 +33,7 @@ export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Sna
     const { zone: selected, ...others } = tags;
     if (selected !== zone) continue;
     const source = readings.sourceOf(metric, tags);
-    add(source, readings.read(source, others), others);
+    add(source, readingsFor(tags).read(source, others), others);
   }
   return [...series.values()];
 }

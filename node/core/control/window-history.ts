@@ -1,9 +1,10 @@
 // Remembers this agent's earlier results for the thresholds of one run that have a `window` (aggregation/window.ts).
 
 import type { Snapshot } from "../../metrics/results.ts";
-import { sortSeries } from "../../metrics/series/merge.ts";
+import { mergeValues, sortSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
+import { type Hanging, hangingOf } from "../aggregation/hanging.ts";
 import { merge } from "../aggregation/merge-reports.ts";
 import type { Reading } from "../aggregation/readings.ts";
 import { sourceOf } from "../aggregation/thresholds.ts";
@@ -24,6 +25,7 @@ interface Window {
 export class WindowHistory {
   readonly #plan: Plan;
   readonly #windows = new Map<Threshold, readonly Window[]>();
+  readonly #hanging = new Map<Threshold, Hanging | null>();
   #returnedAtMs = LONG_AGO;
 
   /** `sinceMs` is the time from which this agent has results. */
@@ -36,10 +38,12 @@ export class WindowHistory {
 
   /** `absentUntilMs` is the end of the latest time in which this agent was out of the swarm. */
   add(snapshot: Snapshot, absentUntilMs: number, nowMs: number): void {
-    const { readings } = merge(this.#plan, [snapshot]);
+    const merged = merge(this.#plan, [snapshot]);
     const wasAbsent = absentUntilMs > this.#returnedAtMs;
     if (wasAbsent) this.#returnedAtMs = absentUntilMs;
     for (const [threshold, windows] of this.#windows) {
+      const readings = merged.readingsFor(threshold.tags);
+      this.#hanging.set(threshold, hangingOf(threshold, readings));
       const entry = { atMs: nowMs, reading: readings.read(sourceOf(threshold, readings), threshold.tags) };
       for (const { lengthMs, entries } of windows) {
         // What an agent records while it is cut off or paused says nothing about the target.
@@ -53,7 +57,7 @@ export class WindowHistory {
     }
   }
 
-  /** Returns this agent's parts of all windows. `changedAtMs` is when the load was last divided anew. */
+  /** Returns this agent's parts of all windows. `changedAtMs` is when the load was last divided anew, or paused. */
   series(changedAtMs: number, nowMs: number): readonly Series[] {
     const series: Series[] = [];
     for (const [threshold, windows] of this.#windows) {
@@ -75,7 +79,12 @@ export class WindowHistory {
     const first = entries.findLast(({ atMs }) => atMs <= untilMs - lengthMs + ABORT_WINDOW.jitterMs) ?? entries[0]!;
     const isPartial = Math.max(changedAtMs, first.atMs - ABORT_WINDOW.jitterMs) > untilMs - lengthMs;
     const spanMs = isPartial ? lengthMs : untilMs - first.atMs;
-    return { reading: perWindow(difference(last.reading, first.reading), threshold, spanMs), hasReturned, isPartial };
+    const ended = perWindow(difference(last.reading, first.reading), threshold, spanMs);
+    // The requests of an absence may hang although the target is well.
+    const hanging = hasReturned || untilMs > last.atMs ? null : this.#hanging.get(threshold);
+    if (!hanging) return { reading: ended, hasReturned, isPartial, hangs: false };
+    const reading = ended === null ? hanging.reading : mergeValues(ended, hanging.reading);
+    return { reading, hasReturned, isPartial, hangs: hanging.isThroughout };
   }
 }
 

@@ -14,6 +14,7 @@ import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { amended, isActive, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { pausedUntilMs } from "../runs/scale-factors.ts";
 import { isWithin } from "../view/bitset.ts";
 import { WindowHistory } from "./window-history.ts";
 
@@ -54,7 +55,9 @@ export class WindowMonitor {
   }
 
   answer(run: RunId, nowMs: number): readonly Series[] {
-    return this.#histories.get(run)?.series(this.#resplitAtMs, nowMs) ?? [];
+    const record = this.#deps.runs.get(run);
+    const changedAtMs = Math.max(this.#resplitAtMs, record === undefined ? LONG_AGO : pausedUntilMs(record, nowMs));
+    return this.#histories.get(run)?.series(changedAtMs, nowMs) ?? [];
   }
 
   ask({ spec: { id, plan } }: RunRecord, nowMs: number): void {

@@ -15,6 +15,7 @@ import {
 import { BOTTLENECK_UTILIZATION, STRAINED_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import { mergeSeries, positionOf, sortSeries, union } from "../../metrics/series/merge.ts";
 import { keyOfWhere, PER_SECOND, seriesOfSlots, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
+import { ofRenewal } from "../../metrics/series/renewals.ts";
 import { INTERNAL_PREFIX, REFUSED_HOSTS, type Series } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
@@ -131,7 +132,8 @@ export class OwnReport {
     const isEarly =
       phase === "renew" && (control.renewal?.latest.beganAtMs ?? 0) < (control.startAtMs ?? NEVER) + (warmUpMs ?? 0);
     const isOfWarmUp = warmUpMs !== undefined && (phase === "setup" || isEarly);
-    this.addSeries(isOfWarmUp ? series.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : series);
+    const marked = phase === "renew" ? sortSeries(series.map(ofRenewal)) : series;
+    this.addSeries(isOfWarmUp ? marked.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : marked);
   }
 
   /** Records how far this agent's clock may be off. The summary uses that as the error bound of end-to-end latency. */

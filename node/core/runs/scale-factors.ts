@@ -3,6 +3,7 @@
 import { type Factor, factorAt, type Ramp } from "../../plan/schedule/scaling.ts";
 import { vusNow } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
+import { LONG_AGO } from "../limits.ts";
 import type { RunControl, RunRecord } from "../records.ts";
 
 type Scaling = RunControl["scaling"];
@@ -69,4 +70,12 @@ export function withRamp(
 /** Returns the factor that multiplies a run's planned rate at `nowMs`, or its initial factor if it has not started. */
 export function factorNow({ control: { scaling, startAtMs } }: RunRecord, nowMs: number): number {
   return factorAt(scaling?.factors ?? [], Math.max(0, nowMs - (startAtMs ?? nowMs)));
+}
+
+/** Returns the latest time up to `nowMs` at which somebody had ordered no load. */
+export function pausedUntilMs({ control: { scaling, startAtMs } }: RunRecord, nowMs: number): number {
+  if (scaling === undefined || startAtMs === null) return LONG_AGO;
+  const { factors } = scaling;
+  const last = factors.findLastIndex(({ factor, fromMs }) => factor === 0 && startAtMs + fromMs <= nowMs);
+  return last < 0 ? LONG_AGO : Math.min(nowMs, startAtMs + (factors[last + 1]?.fromMs ?? Infinity));
 }

@@ -6,6 +6,7 @@ import { NO_RESPONSE } from "../../metrics/results.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { ANSWERS, MIN_SILENCE_MS } from "../../metrics/series/silences.ts";
 import { FailureTimes } from "./failure-times.ts";
+import { HangingRequests } from "./hanging.ts";
 import type { Recorder } from "./recorder.ts";
 import { MAX_LOOK_GAP_MS, Subject, type Watch } from "./silences.ts";
 import { SlowAnswers } from "./slow-answers.ts";
@@ -40,6 +41,7 @@ export class WatchedEndpoint {
   readonly #failures: FailureTimes;
   /** Each scenario has its own, because two of them may ask one endpoint for different work. */
   readonly #slow: (SlowAnswers | undefined)[] = [];
+  #hanging: HangingRequests | null = null;
   #answers = 0;
   /** The number of answers when a late one last ended a silence. */
   #answersAtSilence = 0;
@@ -71,6 +73,8 @@ export class WatchedEndpoint {
     if (nowMs - sinceMs < this.#overdueMs() || !this.#isLatest(sinceMs)) return;
     this.#noteUnanswered(sinceMs, nowMs);
     this.#own.count(++this.#waiting + this.#unanswered);
+    const { series, awakeMs } = this.#watch;
+    (this.#hanging ??= new HangingRequests(series, this.#name)).add(nowMs - Math.max(sinceMs, awakeMs));
   }
 
   /** Takes an entry of a child process's `waiting`. */
@@ -143,6 +147,7 @@ export class WatchedEndpoint {
   look(nowMs: number, wasPaused: boolean): void {
     this.#own.look(nowMs, wasPaused);
     this.#waiting = 0;
+    this.#hanging?.record();
     this.#recordUsual();
     if (nowMs - this.#notedMs < MIN_LEAD_MS) return;
     this.#overtakenBeforeMs = this.#notedSentMs;
@@ -151,6 +156,7 @@ export class WatchedEndpoint {
   }
 
   close(): void {
+    this.#hanging?.clear();
     this.#recordUsual();
     this.#own.close();
   }

@@ -56,5 +56,11 @@ export const ANSWERS = {
   count: named("count"),
 } as const;
 
+/**
+ * This counts the requests that are overdue now at an endpoint that has answered none since. They have waited for at least
+ * the time in the tag `seconds`.
+ */
+export const HANGING = named("hanging");
+
 /** A thread records no shorter silence. A lower value would record the ordinary waits of many slow endpoints. */
 export const MIN_SILENCE_MS = 2000;
