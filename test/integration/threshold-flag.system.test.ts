@@ -64,7 +64,7 @@ for (const [name, args, exitCode, skip] of [
   it(`fails ${name}`, { skip: skip ?? false }, async () => {
     const before = received;
     const flags = ["--threshold", "http_reqs=count<1", "--threshold", "http_req_failed=rate<0.5"];
-    flags.push("--prometheus", url, "--query", "growth=x", "--threshold", "target_growth=avg>0");
+    flags.push("--prometheus", url, "--query", "growth=-7", "--threshold", "target_growth=avg>0");
     const { code, stdout, stderr } = await loadswarm(...args, ...flags);
     assert.equal(code, exitCode, stdout + stderr);
     assert.ok(received > before);
