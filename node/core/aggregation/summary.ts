@@ -200,7 +200,7 @@ function thresholdsOf(
           ...unseenOf(threshold, seen),
         },
   );
-  // Whoever has written thresholds expects to see those, so a default one joins them only when it matters.
+  // A user who has written thresholds expects to see those, so a default one joins them only when it matters.
   const defaults = defaultThresholdsOf(spec.plan.thresholds, evidence.merged.readingsFor({}));
   return [...own, ...ofTool, ...defaults.filter(({ ok }) => !ok || own.length + ofTool.length === 0)];
 }

@@ -13,7 +13,7 @@ export function judgedQueriesOf({ thresholds }: Pick<Plan, "thresholds">): Set<s
   return new Set(thresholds.filter(({ isQueried }) => isQueried).map(({ metric }) => metric));
 }
 
-/** Whoever stops or aborts a run wants it to end at once, so only a run that has reached its end needs those readings. */
+/** A stop or an abort must end a run at once, so only a run that has reached its end needs those readings. */
 export function needsEndOfQueries({ spec, control: { startAtMs, stopReason } }: RunRecord): boolean {
   return startAtMs !== null && (stopReason ?? "finished") === "finished" && judgedQueriesOf(spec.plan).size > 0;
 }
