@@ -121,22 +121,15 @@ export function summarise(
   const run = withEffectiveStop(known, merged.intervals, reportedAtMs);
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
-  const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
   const secondsOf = rateSecondsIn(plan, merged, clock, plan.warmUpMs);
   const agents = agentsOf(run, members, reported, done, clock, wait.isClosed, nowMs);
-  const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
+  const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(plan, clock, agents, nowMs - askedAtMs);
   const evidence = { merged, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   const ofTool = toolFieldsOf?.(merged, plan, clock.isFinal ? { seconds: secondsOf({}), iterations } : null);
-  const thresholds = thresholdsOf(
-    record,
-    evidence,
-    secondsOf,
-    { state, elapsedMs: clock.elapsedMs },
-    ofTool?.thresholds,
-  );
+  const thresholds = thresholdsOf(record, evidence, secondsOf, { ...clock, state }, ofTool?.thresholds);
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
   const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, members);
@@ -597,8 +590,9 @@ function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["a
  * Returns the fraction of the run so far that the reports certainly cover, given that they were requested `askedMs`
  * ago.
  */
-function reportedFractionOf(elapsedMs: number, { coverage }: Summary["agents"], askedMs: number): number {
-  return elapsedMs === 0 ? 0 : Math.max(0, coverage - (REPORT_AGE_MS + askedMs) / elapsedMs);
+function reportedFractionOf(plan: Plan, clock: Clock, { coverage }: Summary["agents"], askedMs: number): number {
+  const measuredMs = clock.elapsedMs - (plan.warmUpMs ?? 0);
+  return measuredMs <= 0 ? 0 : Math.max(0, coverage - (REPORT_AGE_MS + askedMs) / measuredMs);
 }
 
 function countsOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): IterationCounts {
