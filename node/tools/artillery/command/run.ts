@@ -24,6 +24,7 @@ import type { Loaded } from "../../../loader/load.ts";
 import { hintOfQueries, PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { counted } from "../../../summary/format.ts";
 import { asWholeRun, hasOnlyWarmedUp, countedSecondsOf, measuredIterations } from "../../../summary/warm-up.ts";
 import type { ArtilleryFlags } from "../flags.ts";
 import { modulesAmong, needsJavaScript, readScript } from "../loader/script.ts";
@@ -159,6 +160,7 @@ function reporting(
         ? [{ text: "the processor threw where Artillery does not catch it", exitCode: ARTILLERY_EXIT.uncaught }]
         : []),
       ...unmet.map((text) => ({ text, exitCode: ARTILLERY_EXIT.failed })),
+      ...(expectations > 0 ? [failedExpectations(expectations)] : []),
     ],
     imitates: { name: "Artillery", exitCodeOf },
   };
@@ -170,9 +172,15 @@ function reporting(
     if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
     if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
     if (usual === EXIT.rateNotMet && hasOnlyWarmedUp(summary)) return usual;
-    if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
+    const kept: number[] = [EXIT.pass, EXIT.rateNotMet, ARTILLERY_EXIT.expectationFailed];
+    if (unmet.length > 0 || !kept.includes(usual)) return ARTILLERY_EXIT.failed;
     return expectations > 0 ? ARTILLERY_EXIT.expectationFailed : usual;
   }
+}
+
+function failedExpectations(count: number) {
+  const text = `${counted(count, "expectation")} failed`;
+  return { text, exitCode: ARTILLERY_EXIT.expectationFailed, about: ["checks"] } as const;
 }
 
 function periodAfterWarmUp(summary: Summary, test: TestFile): ReturnType<typeof periodOf> {

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { utf8Of } from "../../../bodies/known-bodies.ts";
 import { isStreamed } from "../../../engine/javascript/streamed-body.ts";
+import type { Exchange } from "../../../protocols/contract/driver.ts";
 import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
 import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
 import { listOf } from "../plan/values.ts";
@@ -12,7 +13,7 @@ import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
 import { hookErrorOf, HookResponse } from "./hook-response.ts";
 import { withLacking } from "./lacking.ts";
-import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
+import { countApdex, expectedErrorsOf, readsBody, verdictsOf } from "./plugins.ts";
 import { fillParams, requestOf, withReadBody, withTarget } from "./request.ts";
 import { fill, isPlain } from "./templates.ts";
 import { endpointTagOf, type Scope, Step } from "./test.ts";
@@ -42,6 +43,8 @@ class RequestStep {
   /** The step as written. As in Artillery, users share its `json` and `headers`, so a hook's changes persist. */
   readonly #written: Loose;
   readonly #step: Step;
+  /** Returns the step for a request that expects these error statuses. A variable or a hook may choose them. */
+  readonly #stepExpecting: (statuses: readonly number[]) => Step;
   readonly #hooks: { readonly before: Hooks; readonly after: Hooks; readonly onError: readonly string[] };
   readonly #plugins: readonly string[];
   readonly #isWanted: (user: User) => unknown;
@@ -75,9 +78,15 @@ class RequestStep {
     const endpoint = names.map((name) => String(name).replace(/[{}]/g, "")).find((name) => selected.includes(name));
     const name = String(written["name"] ?? `${this.#method} ${url.split("?")[0]}`).slice(0, 200);
     const grouped = written["name"] === undefined ? endpointTagOf(this.#method, url.split("?")[0]!) : {};
-    this.#step = new Step(
-      ...scope.baseOf(name, "http", { ...tags, ...grouped, method: this.#method, ...(endpoint && { endpoint }) }),
-    );
+    const own = { ...tags, ...grouped, method: this.#method, ...(endpoint && { endpoint }) };
+    const [base, allTags] = scope.baseOf(name, "http", own);
+    this.#step = new Step(base, allTags);
+    const steps = new Map([["", this.#step]]);
+    this.#stepExpecting = (statuses) =>
+      steps.getOrInsertComputed(statuses.join(), () => {
+        const isExpected = ({ status }: Exchange): boolean => status < 400 || statuses.includes(status);
+        return new Step({ ...base, evaluation: { ...base.evaluation, isExpected } }, allTags);
+      });
   }
 
   async run(user: User): Promise<void> {
@@ -132,7 +141,9 @@ class RequestStep {
   #send(params: Loose, keepBody: boolean, user: User): Promise<Result> {
     const request = requestOf(params, this.#step.name, user);
     const maxRedirects = params["followRedirect"] ? (params["maxRedirects"] ?? DEFAULT_REDIRECTS) : 0;
-    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, jar: params["cookieJar"] }, user);
+    const hasExpectations = params["expect"] !== undefined && this.#plugins.includes("expect");
+    const step = hasExpectations ? this.#stepExpecting(expectedErrorsOf(params["expect"], user.context)) : this.#step;
+    return transfer({ ...request, keepBody }, { step, maxRedirects, jar: params["cookieJar"] }, user);
   }
 
   async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {

@@ -64,11 +64,22 @@ export function readsBody(written: unknown): boolean {
   return keys.some((key) => !["statusCode", "notStatusCode", "hasHeader", "headerEquals", "cdnHit"].includes(key));
 }
 
-/** Evaluates a request's expectations. As in Artillery, only the first key of each list item counts. */
-export function verdictsOf(written: unknown, response: Loose, options: Loose, context: TemplateContext): Verdict[] {
-  const entries = Array.isArray(written)
+/** As in Artillery, only the first key of each list item counts. */
+function entriesOf(written: unknown): [string, unknown][] {
+  return Array.isArray(written)
     ? written.flatMap((item) => Object.entries(item ?? {}).slice(0, 1))
     : Object.entries(written ?? {});
+}
+
+/** Returns the statuses from 400 to 599 that a request expects. Such a response is no failure. */
+export function expectedErrorsOf(written: unknown, context: TemplateContext): number[] {
+  return entriesOf(written)
+    .flatMap(([key, value]) => (key === "statusCode" ? listOf(fill(value, context)).map(Number) : []))
+    .filter((status) => status >= 400 && status < 600);
+}
+
+export function verdictsOf(written: unknown, response: Loose, options: Loose, context: TemplateContext): Verdict[] {
+  const entries = entriesOf(written);
   if (entries.length === 0 && String(options["expectDefault200"]) === "true") entries.push(["statusCode", 200]);
   const known = entries.filter(([key]) => Object.hasOwn(EXPECTATIONS, key));
   const isJson = known.some(([key]) => key !== "statusCode") && JSON_TYPE.test(response["headers"]["content-type"]);

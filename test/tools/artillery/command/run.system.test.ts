@@ -219,6 +219,15 @@ describe("a processor", { concurrency: 2 }, () => {
     assert.deepEqual([code, test.report().aggregate.counters["http.downloaded_bytes"]], [0, 20e6], stderr);
   });
 
+  it("is not needed to fail the run for one failed expectation among many", async () => {
+    // The target answers with the number of the request.
+    const loop = [{ get: { url: "/", expect: { matchesRegexp: "^(?!7$)" } } }];
+    const test = await prepare({}, [{ flow: [{ loop, count: 150 }] }], { processor: null, plugins: { expect: {} } });
+    const { code, stdout, stderr } = await test.run("--workers", "1");
+    assert.match(stdout + stderr, /^FAILED: 1 expectation failed/m);
+    assert.equal(code, 21);
+  });
+
   it("cannot fetch from a host that the allow-list refuses", async () => {
     const code = 'exports.get = async ({ vars }) => void (await fetch(vars.target + "/fetched"));';
     const test = await prepare({ "hooks.js": code }, [calling("get")]);
