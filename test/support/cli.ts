@@ -41,6 +41,12 @@ export function loadswarmWith(env: NodeJS.ProcessEnv, ...args: string[]): Promis
   return finished(spawn(process.execPath, [MAIN, ...args], { ...options, stdio: ["ignore", "pipe", "pipe"] }));
 }
 
+/** Runs `loadswarm ARGS` in a folder, with further variables. */
+export function loadswarmIn(cwd: string, env: NodeJS.ProcessEnv, ...args: string[]): Promise<Finished> {
+  const options = { cwd, env: { ...environment(), ...env } };
+  return finished(spawn(process.execPath, [MAIN, ...args], { ...options, stdio: ["ignore", "pipe", "pipe"] }));
+}
+
 /** Runs a shell command in the repository's root. */
 export function shell(line: string): Promise<Finished> {
   return finished(spawn("bash", ["-c", line], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }));
