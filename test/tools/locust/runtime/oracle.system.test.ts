@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { ownThresholds } from "../../../../node/summary/state.ts";
 import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_1, LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
@@ -29,7 +30,8 @@ describe("an agent with a locustfile", { concurrency: 3 }, () => {
       const options = { config: { python }, plan: { thresholds } };
       const { summary, log } = await runOnAgent({ ...locust, options: { rounds: "2" } }, options);
       assert.deepEqual(target.counts(), expected);
-      assert.deepEqual([summary.state, summary.verdict], ["finished", "pass"]);
+      // Some of the file's requests fail on purpose, which crosses a default threshold.
+      assert.deepEqual([summary.state, ownThresholds(summary).map(({ ok }) => ok)], ["finished", [true, true]]);
 
       const rows = [...real.output.matchAll(/^ ?(?:GET|POST|PUT|grpc) +(\S+) +(\d+) +(\d+)\(/gm)];
       assert.equal(rows.length, 8, real.output);
