@@ -7,7 +7,7 @@ import { upgradeText } from "../summary/queued.ts";
 import { hasEnded } from "../summary/state.ts";
 import type { Agent } from "./agent.ts";
 import type { Published } from "./commands.ts";
-import { earlierRunsOf, isSameTest } from "./earlier-run.ts";
+import { earlierRunsOf, isEarlierStoredRun, isSameTest } from "./earlier-run.ts";
 import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
@@ -79,7 +79,7 @@ export async function publishAtStart(
   while (published === null) {
     while (!agent.commands.stopOfOwnPlan && sameTest() === undefined && !shouldPublish())
       await sleep(POLL_MS, null, { signal });
-    const earlier = sameTest();
+    const earlier = sameTest() ?? (await storedRunOf(agent, own));
     if (earlier !== undefined) {
       warnOnce(
         "same",
@@ -110,6 +110,12 @@ export async function publishAtStart(
   return run;
 }
 
+/** The swarm forgets a run after 20 others, and then only its history knows that the test has run before an upgrade. */
+async function storedRunOf({ results }: Pick<Agent, "results">, own: PlanAtStart): Promise<string | undefined> {
+  const stored = await results.storedRunsOf(own.plan.name, idAtStart(own).length);
+  return stored.find((run) => isEarlierStoredRun(own, run))?.summary.run;
+}
+
 /**
  * Returns a function that warns once if the first member has not published the plan in time. This agent does not do so in
  * its place, because members with another plan may refuse this one, or still be running the test that it replaces.
@@ -128,7 +134,7 @@ function warnerOfNoRun(
     if (agent.results.runs().some(({ run }) => run === ownRun)) return;
     agent.log.warn(
       `the plan given with --publish has no run in this swarm, because only the first member, ${name || id}, publishes it; ` +
-        "give every agent the same --publish, or start the test with `loadswarm run --to`",
+        "unless it has run before, give every agent the same --publish, or start the test with `loadswarm run --to`",
     );
   };
 }

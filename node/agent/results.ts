@@ -33,6 +33,9 @@ const LIST_WAIT_MS = 2000;
 /** News of a run reaches 200 agents in well under this time. A higher value would delay the error for an unknown run. */
 const NEWS_WAIT_MS = 1000;
 
+/** This is twice the runs that a history keeps by default. */
+const MAX_SEARCHED_RUNS = 1000;
+
 export interface ResultsOptions {
   readonly member: MemberId;
   readonly shell: Shell;
@@ -139,6 +142,15 @@ export class Results {
 
   async storedStates(run: string): Promise<RunView["state"][]> {
     return (await this.loadHistory()).statesOf(run);
+  }
+
+  /** Returns the stored runs whose id is the name of their plan and a key, as it is for `agent --publish`. */
+  async storedRunsOf(plan: string, idLength: number): Promise<StoredRun[]> {
+    const history = await this.loadHistory();
+    const views = (await history.list([], MAX_SEARCHED_RUNS)).filter(
+      (one) => one.plan === plan && one.run.length === idLength,
+    );
+    return (await Promise.all(views.map(({ run }) => history.read(run)))).filter((run) => run !== null);
   }
 
   async #stored(run: string): Promise<StoredRun> {

@@ -30,6 +30,7 @@ function agentThatSees(views: readonly (readonly string[])[], faults: readonly D
     log: { info: () => {}, error: (what: unknown) => errors.push(what) },
     storedStates: async () => [],
     records: () => [],
+    storedRunsOf: async () => [],
     members: () => (left.length > 1 ? left.shift()! : left[0]!).map((id) => ({ id })),
     publish: async (_document: string, key: string | null) => {
       published.push(key);

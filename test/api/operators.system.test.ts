@@ -144,7 +144,7 @@ describe("an agent with operators", () => {
   it("publishes the plan from its own configuration without a signature", async () => {
     const { signal } = new AbortController();
     const published = await publishAtStart(
-      { ...view(strict), results: { storedStates: async () => [] }, commands: strict.agent.commands },
+      { ...view(strict), results: strict.agent.results, commands: strict.agent.commands },
       atStart,
       signal,
     );

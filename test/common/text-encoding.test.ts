@@ -1,7 +1,6 @@
 // Tests that text is decoded as it was written, or refused with the cause.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { allFakers } from "@faker-js/faker";
@@ -31,29 +30,26 @@ test("every encoding gives the text that was written", () => {
 });
 
 test("a zero byte in a value does not turn UTF-8 into UTF-16", () => {
-  for (const text of ["id,name,city,street,postcode,note\nb\0\n\n", "é\r\n\0\0\0"])
+  for (const text of ["a\nb\0\n", "name\nadmin\0\nroot\nxy\n", "é\r\n\0\0\0"])
     assert.equal(decodeText(Buffer.from(text)), text);
 });
 
-test("a file in UTF-8 does not load the detector", () => {
-  const module = JSON.stringify(import.meta.resolve("../../node/common/text-encoding.ts"));
-  const script = `import(${module}).then(({ decodeText }) => {
-    const isLoaded = (bytes) => decodeText(bytes) && Object.keys(require.cache).some((file) => file.includes("chardet"));
-    console.log(JSON.stringify([isLoaded(Buffer.from("Köln")), isLoaded(Buffer.from("Köln", "latin1"))]));
-  })`;
-  assert.deepEqual(JSON.parse(execFileSync(process.execPath, ["-e", script])), [false, true]);
+test("UTF-16 without a mark is read in the right byte order, whatever its first characters are", () => {
+  for (const text of ["一级分类,一级编号,开始时间\n一,二,三\n", "Электроннаяпочта\nИван\n", "token"])
+    for (const encode of [ENCODINGS.utf16le, ENCODINGS.utf16be]) assert.equal(decodeText(encode(text)), text);
 });
 
 const REFUSED: [name: string, input: Buffer, message: RegExp][] = [
   ["a mixture of encodings", bytes("a\nK\xc3\xb6ln\nJos\xe9\n"), /^line 3 is not valid UTF-8/],
   ["Windows-1252 behind the mark of UTF-8", bytes("\xef\xbb\xbfa\rJos\xe9\r"), /^line 2 is not valid UTF-8/],
-  ["Cyrillic in Windows-1251", bytes("a\n\xcc\xee\xf1\xea\xe2\xe0\n"), /^line 2 .* not in Windows-1252/],
-  ["Japanese in Shift JIS", iconv.encode(tablesIn("ja")[1], "shiftjis"), /^line 2 .* not in Windows-1252/],
-  ["Chinese in GBK", iconv.encode(tablesIn("zh_CN")[1], "gbk"), /^line 2 .* not in Windows-1252/],
-  ["a byte that Windows-1252 lacks", bytes("M\x81ller"), /^line 1 .* not in Windows-1252/],
+  ["Cyrillic in Windows-1251", bytes("a\n\xcc\xee\xf1\xea\xe2\xe0\n"), /^line 2 .* not be in Windows-1252/],
+  ["Japanese in Shift JIS", iconv.encode(tablesIn("ja")[1], "shiftjis"), /^line 2 .* not be in Windows-1252/],
+  ["Chinese in GBK", iconv.encode(tablesIn("zh_CN")[1], "gbk"), /^line 2 .* not be in Windows-1252/],
+  ["a byte that Windows-1252 lacks", bytes("M\x81ller"), /^line 1 .* not be in Windows-1252/],
   ["half a surrogate pair", ENCODINGS.utf16leWithBom("a\n\ud83d\n"), /not text in/],
   ["truncated UTF-16", ENCODINGS.utf16be("a\nbc").subarray(0, -1), /not text in/],
   ["UTF-32", bytes("\xff\xfe\0\0a\0\0\0"), /not text in/],
+  ["UTF-32 without a mark", bytes("a\0\0\0b\0\0\0"), /not text in/],
   ["a workbook", bytes("PK\x03\x04\x14\0\x06\0\x08\0\0\0!\0b\xee\x9dh"), /not text in/],
   ["a compressed file", gzipSync(tablesIn("de")[2]), /not text in/],
 ];

@@ -308,7 +308,14 @@ function storedRunOf(record: RunRecord, summary: Summary, judgement: Judgement |
   const hidden = mask(summary);
   // The outcome quotes only the start of a long name, in which a credential would no longer be recognised.
   const shown = isDeepStrictEqual(hidden, summary) ? hidden : withOutcome(hidden);
-  return { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: shown, plan, ...judged };
+  return {
+    schema: SCHEMA,
+    publishedAtMs: publishedAtOf(record),
+    level: record.spec.level ?? 0,
+    summary: shown,
+    plan,
+    ...judged,
+  };
 }
 
 function bytesOf(run: StoredRun): Buffer {

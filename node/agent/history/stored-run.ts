@@ -20,6 +20,8 @@ export interface StoredRun {
   readonly schema: typeof SCHEMA;
   /** Tells two runs with the same id apart. An idempotency key produces the same run id again in a restarted swarm. */
   readonly publishedAtMs: number;
+  /** The protocol level of the release that published the run. Releases before 0.11 stored none. */
+  readonly level?: number;
   readonly summary: Summary;
   /** This is the plan's document with its credentials masked. */
   readonly plan: unknown;

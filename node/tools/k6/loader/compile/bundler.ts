@@ -133,7 +133,9 @@ function explain(failure: unknown): never {
   const { location, text, detail } = first;
   if (isOverLimit(detail)) throw detail;
   const { code, hint } =
-    detail instanceof LoadswarmError ? detail : { code: "SCRIPT_FAILED" as const, hint: "Correct the script." };
+    detail instanceof LoadswarmError
+      ? detail
+      : { code: "SCRIPT_FAILED" as const, hint: "Correct the script, or add what it imports." };
   const reason = text.replace(/\.?$/, ".");
   if (location === null) throw new LoadswarmError(code, reason, hint);
   const place = { file: location.file.replace(/^url:/, ""), line: location.line, column: location.column + 1 };
