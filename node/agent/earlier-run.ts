@@ -38,11 +38,11 @@ const loadOf = ({ scenarios }: Plan): string => scenarios.map(loadIdOf).join();
 
 /** Returns the hashes of the user's own files in a plan's document. */
 function sourcesOf(document: unknown): string {
-  const { files, script: code } = mapOrEmpty(document);
-  const { bundle, options } = mapOrEmpty(code);
+  const { bundle, options } = mapOrEmpty(mapOrEmpty(document)["script"]);
+  const files = mapOrEmpty(mapOrEmpty(document)["files"]);
   const isGenerated = (name: string): boolean =>
     name === bundle || name.startsWith(INSTALLED) || (name.startsWith("(") && name !== PACKED_FILES);
-  const own = Object.entries(mapOrEmpty(files)).filter(([name]) => !isGenerated(name));
+  const own = Object.entries(files).filter(([name]) => !isGenerated(name));
   return JSON.stringify([mapOrEmpty(options)["sourcesHash"], own]);
 }
 

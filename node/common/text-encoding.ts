@@ -30,7 +30,7 @@ const CONTROL_IN_FIRST_LINE = /^\s*[^\r\n]*?[^\P{Cc}\t\r\n]/u;
 export function decodeText(bytes: Uint8Array, isOnlyInComments?: IsOnlyInComments): string {
   const plain = new TextDecoder().decode(bytes).replace(/^\ufeff+/, "");
   const isValid = isUtf8(bytes);
-  const hasMark = bytes[0]! + bytes[1]! === 0xff + 0xfe;
+  const hasMark = ["fffe", "feff"].includes(bytes.subarray(0, 2).toHex());
   if (hasMark || (bytes.includes(0) && (!isValid || CONTROL_IN_FIRST_LINE.test(plain.slice(0, 4096)))))
     return fromUtf16(bytes);
   if (isValid || isOnlyInComments?.(plain)) return plain;

@@ -68,7 +68,8 @@ test("a Job's failed night has one verdict on every agent, also after all have r
   writeFileSync(join(folder, "shop.json"), JSON.stringify(plan));
   const before = await startSwarm();
   const first = await night(before[0], "first");
-  assert.equal(first.code, 0, first.log);
+  // The first run has no baseline to be compared with.
+  assert.equal(first.code, 111, first.log);
   isBroken = true;
   const failed = await night(before[2], "second");
   const { run } = failed.summary;

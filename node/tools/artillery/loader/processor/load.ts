@@ -103,8 +103,7 @@ export async function loadWithProcessor(
     variables: { target: config["target"], ...variables },
     mediaTypes,
   };
-  const { conditions } = custom;
-  const options = { ...optionsOfPackages(compiled.packages), ...(conditions.length > 0 && { conditions }) };
+  const options = { ...optionsOfPackages(compiled.packages), ...filled("conditions", custom.conditions) };
   const plan = {
     name: nameOf(script.file),
     tls,
