@@ -20,6 +20,12 @@ export function timeMetricsOf(settings: Settings): readonly string[] {
   return Array.isArray(names) ? names : [];
 }
 
+/** Returns the custom rates that get a sample only for a failure. */
+export function failureRatesOf(settings: Settings): readonly string[] {
+  const names = k6OptionsOf(settings)["failureRates"];
+  return Array.isArray(names) ? names : [];
+}
+
 /** Returns true if the user's code imports a package that needs Node, one of Node's modules or `loadswarm/script`. */
 export function usesPackages(settings: Settings): boolean {
   return k6OptionsOf(settings)["usesPackages"] === true;
@@ -41,7 +47,13 @@ export function withoutCode(document: string): { code?: BlobRef; sourcesHash?: s
   if (script === undefined) return { rest: document };
   // These options follow from the code, and not every release writes them. The id of a run of `agent --publish` is a hash
   // of the rest, so a new option that is missing here would keep that run from surviving an upgrade.
-  const { sourcesHash, copiesPackages: _, timeMetrics: _names, ...options } = script.options ?? {};
+  const {
+    sourcesHash,
+    copiesPackages: _,
+    timeMetrics: _times,
+    failureRates: _rates,
+    ...options
+  } = script.options ?? {};
   const { [script.bundle]: code, ...otherFiles } = files;
   return { code, sourcesHash, rest: JSON.stringify({ ...others, script: { ...script, options }, files: otherFiles }) };
 }

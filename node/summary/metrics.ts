@@ -176,7 +176,7 @@ export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): str
 }
 
 export function aggregatorOf(expression: string): string {
-  return /^\s*([a-z]+\s*(?:\([^)]*\))?)/.exec(expression)?.[1] ?? "value";
+  return /^\s*([a-z]+(?:\s*\([^)]*\))?)/.exec(expression)?.[1] ?? "value";
 }
 
 /**

@@ -372,13 +372,14 @@ test("scale prints the new rate and when it takes effect", async (t) => {
 test("status shows members and runs, and stop lists the runs it stopped", async (t) => {
   const agent = await new FakeAgent().start(t);
   const status = await runCli(["status", "--to", agent.url]);
-  assert.equal(status.code, 0);
+  assert.equal(status.code, 0, status.err);
   assert.match(status.out, /^\* agent-0 +- +alive +1 +50\.00% +http:\/\/127\.0\.0\.1:\d+ +m0$/m);
   assert.match(status.out, /^r1 +movies +running +- +0\.5 x +\S+ +- +-$/m);
   assert.deepEqual(Object.keys(JSON.parse((await runCli(["status", "--json", "--to", agent.url])).out)), [
     "self",
     "view",
     "members",
+    "checks",
     "runs",
   ]);
   assert.equal((await runCli(["stop", "r1", "--to", agent.url])).out, "stopped r1\n");

@@ -72,7 +72,7 @@ export class FakeAgent {
           body: { run: "r1", plan: "p", startsAt: "2026-01-01T00:00:00Z", members: 2, acceptedBy: "a", created: true },
         };
       case "GET /api/v1/checks":
-        return { status: 200, body: { problems: [] } };
+        return { status: 200, body: { problems: [], ceilings: [], withOtherCeilings: [], unchecked: [] } };
       case "GET /livez":
         return { status: 200, body: { ok: true } };
       case "GET /api/v1/runs":

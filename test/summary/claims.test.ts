@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DENIALS } from "../../node/summary/judging/denials.ts";
 import { lenientExitCode, withOutcome } from "../../node/summary/judging/judge.ts";
+import { withoutData } from "../../node/summary/judging/thresholds.ts";
+import { thresholdValue } from "../../node/summary/metrics.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
@@ -218,4 +220,10 @@ test("reports print the stored outcome, and do not judge again", () => {
   const { outcome } = judged({});
   const summary = readSummary(JSON.stringify({ ...judged(SHARED), outcome }), "summary.json");
   assert.match(summaryText(summary), /^PASSED: the default thresholds held; 1000 requests, none failed\n/);
+});
+
+test("shows the rate of a threshold with spaces as a rate, and mends the selector of a group", () => {
+  assert.equal(thresholdValue("checks", "rate > 0.99", 0.5), "50.00%");
+  const [{ text }] = withoutData({ thresholds: [empty("http_req_duration{group:Cart}", "p(95)<9")] });
+  assert.match(text, /as in http_req_duration\{group:::Cart\}$/);
 });

@@ -21,6 +21,7 @@ import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { expectedDurationMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
+import { failureRatesOf } from "../../plan/script-settings.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
@@ -185,11 +186,12 @@ function thresholdsOf(
   const { spec, control } = run;
   const { crossing } = control;
   const seen = { ...progress, run, readings: evidence.merged.readings };
+  const failureRates = failureRatesOf(spec.plan);
   const own = spec.plan.thresholds.map((threshold, index) =>
     index === crossing?.threshold
       ? crossedInWindow(threshold, crossing)
       : {
-          ...evaluateThreshold(threshold, { ...evidence, seconds: secondsOf(threshold.tags) }),
+          ...evaluateThreshold(threshold, { ...evidence, failureRates, seconds: secondsOf(threshold.tags) }),
           ...unseenOf(threshold, seen),
         },
   );

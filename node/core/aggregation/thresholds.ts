@@ -24,6 +24,8 @@ export interface ThresholdInput {
   readonly isInterrupted?: boolean;
   /** If true, a trend or a gauge without samples ends with the value 0, as in k6. */
   readonly countsAsK6?: boolean | undefined;
+  /** These rates get a sample only for a failure, so without one they are 0, like a count. */
+  readonly failureRates?: readonly string[];
 }
 
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
@@ -43,7 +45,8 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
   const isMistyped =
     reading !== null && value === null && valueOf(reading, aggregator, 1, readings.quantileFor(metric)) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
-  const result = { metric: selectorOf(threshold), expression, ok, value };
+  const hadNoFailure = ok && input.failureRates?.includes(metric) && compare(0, threshold);
+  const result = { metric: selectorOf(threshold), expression, ok, value: value ?? (hadNoFailure ? 0 : null) };
   return { ...result, ...(reading === null ? { noData: true } : {}), ...(level === "warn" && { level }) };
 }
 

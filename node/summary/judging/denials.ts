@@ -309,7 +309,7 @@ const STRICT: readonly DenyingRule[] = [
   },
   {
     topic: "no data",
-    when: "A threshold had no data, unless it is a count that holds at 0, or holds for any value, as `max>=0` does.",
+    when: "A threshold had no data, unless it is a count that holds at 0, a rate to which the script only adds 1, or holds for any value, as `max>=0` does.",
     ...incomplete("thresholds", "no data"),
     weight: "untested",
     find: withoutData,

@@ -66,10 +66,13 @@ export function withoutData(summary: Summary): Reason[] {
   const empty = lackingData(summary).filter(({ unseen }) => unseen === undefined);
   const names = [...new Set(empty.map(({ metric }) => metric))];
   const brief = `${empty.length === 1 ? "the threshold" : "the thresholds"} on ${firstNames(names.map(briefName), MAX_NAMES)} had no data`;
-  return names.map((name) => ({
-    text: `a threshold on ${name} had no data; check its tags, and that a healthy run reaches what adds to it`,
-    brief,
-  }));
+  return names.map((name) => ({ text: `a threshold on ${name} had no data; ${adviceFor(name)}`, brief }));
+}
+
+function adviceFor(selector: string): string {
+  const mended = selector.replace(/(?<=[{,]group:)(?!::)/, "::");
+  if (mended !== selector) return `the tag of a group begins with "::", as in ${mended}`;
+  return `check ${selector.includes("{") ? "its tags, and " : ""}that a healthy run reaches what adds to it`;
 }
 
 function subjectsOf({ metric, isCondition }: ThresholdResult): Subject[] {

@@ -98,6 +98,7 @@ it("a status, a check and a header are explained, and thresholds and exports sel
     "http_req_failed{area:checkout}": [false, 1],
     "http_reqs{status:503}": [true, 4],
     checks: [false, 0],
+    http_req_failed: [false, 0.5],
   });
   assert.equal(run.code, 99);
   assert.match(run.text, /http_reqs\.+: 12 .*\n +\{ status:503 \}\.+: 4 /);

@@ -86,6 +86,15 @@ const MERGED: Merged = merge(TWO, [snapshot("a", 1, { totals: ONE_AGENT })]);
 const value = (expression: string, metric: string, tags: Threshold["tags"] = {}, merged = MERGED, seconds = 10) =>
   evaluateThreshold(threshold(expression, metric, { tags }), { merged, seconds, reportedFraction: 1 }).value;
 
+it("takes an empty rate as 0 if it gets only failures and has an upper limit", () => {
+  const input = { merged: MERGED, seconds: 10, reportedFraction: 1, failureRates: ["errors"] };
+  const asked = [threshold("rate<0.01", "errors"), threshold("rate>0.9", "errors"), threshold("rate<0.01", "other")];
+  assert.deepEqual(
+    asked.map((one) => evaluateThreshold(one, input).value),
+    [0, null, null],
+  );
+});
+
 describe("values", () => {
   const cases: readonly [metric: string, aggregator: string, tags: Threshold["tags"], expected: number][] = [
     ["http_reqs", "count", {}, 10],

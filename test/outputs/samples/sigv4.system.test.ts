@@ -68,9 +68,10 @@ it("loadswarm run signs with the keys that Amazon's SDK gets for a web identity 
     LOADSWARM_REMOTE_WRITE_ROLE: "arn:aws:iam::1:role/second",
   };
   const { code, stderr } = await loadswarmWith(env, "run", script);
+  // The script sends no request, so the run is incomplete.
   assert.deepEqual(
     [code, [...new Set(pushes)], actions],
-    [0, [true], ["AssumeRoleWithWebIdentity", "AssumeRole"]],
+    [111, [true], ["AssumeRoleWithWebIdentity", "AssumeRole"]],
     stderr,
   );
 });

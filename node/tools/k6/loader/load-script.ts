@@ -22,6 +22,7 @@ import type { UnpackedArchive } from "./archive.ts";
 import type { CompiledScript } from "./compile/compile.ts";
 import type { FetchUrl } from "./compile/imports.ts";
 import { type Distribution, distributionIn } from "./distribution.ts";
+import { failureRatesIn } from "./failure-rates.ts";
 import type { InitOutput } from "./init-job.ts";
 import { initialise } from "./initialise.ts";
 import { OpenedFiles } from "./opened-files.ts";
@@ -105,6 +106,7 @@ export async function loadScript(
       functions,
       metrics,
       timeMetrics,
+      failureRates: failureRatesIn(bundle.code),
       packages: bundle.packages,
       sourcesHash,
       isOfK6Command: flags.k6 !== undefined,

@@ -74,7 +74,7 @@ test("each request and message presents the certificate of its row", async () =>
     one: inTurn("one", { close: "close" }),
     two: inTurn("two", { version: 2 }),
     undici: inTurn("undici", { client: "undici" }),
-    socket: { ...TWICE, flow: [{ send: "{{ id }}\n", expect: { body: { matches: "^\\d+$" } } }] },
+    socket: { ...TWICE, flow: [{ send: "{{ id }}\n", expect: { body: { regex: "^\\d+$" } } }] },
   };
   const { code, output } = await run("run", { target, data: DEVICES, tls: FROM_FILES, scenarios });
   assert.equal(code, 0, output);

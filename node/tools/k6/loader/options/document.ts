@@ -23,6 +23,7 @@ export interface ScriptParts {
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   readonly timeMetrics: readonly string[];
+  readonly failureRates?: readonly string[];
   readonly packages?: PackageBundle | undefined;
   /** Set if agents publish the script. They recognise its run by this hash (node/agent/own-script.ts). */
   readonly sourcesHash?: string | undefined;
@@ -71,6 +72,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       ratesAsK6: (parts.isOfK6Command && selectsScenario(thresholds)) || undefined,
       hasRenew: (own.mayRenew && functions.includes("renew")) || undefined,
       timeMetrics: parts.timeMetrics.length > 0 ? parts.timeMetrics : undefined,
+      failureRates: parts.failureRates?.length ? parts.failureRates : undefined,
       ...optionsOfPackages(parts.packages),
       sourcesHash: parts.sourcesHash,
     },
