@@ -88,6 +88,17 @@ for (const release of RELEASES)
         assert.doesNotMatch(await output("compare", at("summaries/passed.json"), file), /NaN|undefined/);
       });
 
+    if (release === "0.10")
+      for (const [name, word] of [
+        ["dropped", "PASSED"],
+        ["all-failed", "INCOMPLETE"],
+      ])
+        it(`a gate adds only its comparison to the outcome of ${name}`, async () => {
+          const file = at(`summaries/${name}.json`);
+          const { err } = await runCli(["compare", file, file, "--max-worse", "50"]);
+          assert.match(err, RegExp(`^${word}: `, "m"));
+        });
+
     it("the config and its keys open", async () => {
       const argv = ["--config", at("config.yaml")];
       const { values } = await resolveOptions("agent", COMMAND_SPECS.agent, COMMON, OPTION_NAMES, argv, {});

@@ -94,6 +94,20 @@ const CASES = [
     null,
   ],
   [
+    "a threshold allows only the exceptions of another scenario",
+    { ...ended({ exception: 50 }), thresholds: [held("iteration_failed{scenario:b}", "rate<0.1")] },
+    "iterations failed",
+    "target",
+    99,
+  ],
+  [
+    "a threshold only warns of drops",
+    { ...dropping({ max_vus: 500 }), thresholds: [held("dropped_iterations", "count<999", { level: "warn" })] },
+    "limited by the plan",
+    "load",
+    111,
+  ],
+  [
     "a small class of users always threw",
     { ...ended({ exception: 2 }), throwingFlows: ["Admin"] },
     "scenario failed",

@@ -13,7 +13,7 @@ import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figur
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
 import { OF_COMMAND } from "../../summary/judging/denials.ts";
-import { findingsOf, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { find, findingsOf, RULES, warningsOf, warningText } from "../../summary/judging/findings.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { verdictOf } from "../../summary/judging/verdict.ts";
 import {
@@ -96,12 +96,19 @@ function gated(names: readonly string[], summaries: readonly Summary[], maxWorse
       maxWorse,
     ),
   };
-  // What the run's own command has judged cannot be worked out again.
+  // Only the comparison is new. The run keeps the rest of its outcome, also if its command or an older release has given it.
   const findings = findingsOf(stored);
-  const unmet = findings.flatMap(({ topic, text, exitCode }) =>
-    topic === OF_COMMAND && exitCode !== undefined ? [{ text, exitCode }] : [],
+  const denials = findings.filter(({ claim, topic }) => claim !== null && topic !== "baseline");
+  const topics = new Set([...denials.map(({ topic }) => topic), "baseline", OF_COMMAND]);
+  const rules = RULES.filter(({ claim, topic }) => claim === null || topics.has(topic));
+  const foundAgain = new Set(
+    find(last, {}, rules).flatMap(({ finding }) => (finding.claim === null ? [] : finding.topic)),
   );
-  return withOutcome(compared, { unmet, isStopPlanned: findings.some(({ topic }) => topic === "stopped as planned") });
+  const isStopPlanned = findings.some(({ topic }) => topic === "stopped as planned");
+  const unmet = denials
+    .filter(({ topic }) => !foundAgain.has(topic))
+    .map(({ text, label, exitCode }) => ({ text, label, exitCode: exitCode || EXIT.rateNotMet }));
+  return withOutcome(compared, { unmet, isStopPlanned }, rules);
 }
 
 /** Without a limit, any two runs that have measured something can be looked at. */

@@ -11,28 +11,36 @@ import type { Summary, ThresholdResult } from "../summary-type.ts";
 import { countOf, type Readings, type RequestSeries } from "./readings.ts";
 import { tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
-import { selectorOf } from "./thresholds.ts";
+import { alwaysHolds, selectorOf } from "./thresholds.ts";
 
 /** A higher value would let a run pass with more failed requests or checks. The manual and the changelog name it. */
 const MAX_FAILED_FRACTION = 0.01;
 
 const FAILURE_RATES = ["http_req_failed", "call_failed"];
 
-/** A limit on the count of one status, such as `http_reqs{status:429}`, shows that the test expects those responses. */
-function countsResponses({ metric, tags }: Threshold): boolean {
-  return metric === "http_reqs" && ("status" in tags || "expected_response" in tags);
+const selectsOutcome = ({ tags }: Threshold): boolean => "status" in tags || "expected_response" in tags;
+
+/**
+ * A limit on the count of one status, such as `http_reqs{status:429}`, shows that the test expects those responses.
+ * `count>=0` does not, because scripts use it to get a row in the summary.
+ */
+function countsResponses(threshold: Threshold): boolean {
+  return threshold.metric === "http_reqs" && selectsOutcome(threshold) && !alwaysHolds(threshold);
 }
 
-/** Returns the results of the default thresholds that have something to judge. */
-export function defaultThresholdsOf(own: readonly Threshold[], readings: Readings): ThresholdResult[] {
+/** Returns the results of the default thresholds that have something to judge. A threshold that only warns replaces none. */
+export function defaultThresholdsOf(thresholds: readonly Threshold[], readings: Readings): ThresholdResult[] {
+  const own = thresholds.filter(({ level }) => level !== "warn");
   const failures = FAILURE_RATES.filter((metric) => metric !== "call_failed" || readings.isOfCalls(metric)).flatMap(
     (metric) => {
       const limits = own.filter((one) => one.metric === metric || countsResponses(one));
-      const others = unselected(readings.requestsOf(metric, {}), limits, (one) =>
-        readings.requestsOf(metric, one.tags),
-      );
-      const all = { hits: countOf(others, "failed"), total: countOf(others, "judged") };
-      const value = fractionOf(all, ofZones(limits, readings));
+      const outside = (some: readonly Threshold[]): RequestSeries =>
+        unselected(readings.requestsOf(metric, {}), some, (one) => readings.requestsOf(metric, one.tags));
+      const hits = countOf(outside(limits), "failed");
+      // The successes that are selected by their status still count, or one failure would be 100 % of the rest.
+      const withAnyOutcome = outside(limits.filter((one) => !selectsOutcome(one)));
+      const total = hits + countOf(withAnyOutcome, "judged") - countOf(withAnyOutcome, "failed");
+      const value = fractionOf({ hits, total }, ofZones(limits, readings));
       return resultOf(metric, `rate<${MAX_FAILED_FRACTION}`, value, value < MAX_FAILED_FRACTION);
     },
   );

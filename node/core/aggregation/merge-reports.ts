@@ -127,7 +127,7 @@ export function merge(
     new Readings(
       [
         ...(plan.countsAsK6 ? vuSeries(plan, during) : []),
-        ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one[part], isStopped)),
+        ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one[part], isStopped, series)),
         ...series,
         ...(delivery?.series ?? []),
       ],

@@ -26,12 +26,13 @@ import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
-import { k6OptionsOf } from "../../plan/script-settings.ts";
+import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import {
   BY_SCENARIO_ONLY,
   CALL_METRICS,
   type DeclaredMetrics,
   METRICS,
+  ITERATION_FAILED,
   READ_DELAY_METRIC,
 } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
@@ -109,7 +110,13 @@ const OF_CALLS = new Map<string, (all: RequestSeries) => Reading>([
 ]);
 
 /** Converts a scenario's totals into series, so that tag selectors work on them as on any other metric. */
-export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioTotals, isStopped: boolean): Series[] {
+export function scenarioSeries(
+  plan: Plan,
+  scenario: Scenario,
+  totals: ScenarioTotals,
+  isStopped: boolean,
+  recorded: readonly Series[],
+): Series[] {
   // As in k6, fixed iterations left over by a stop or abort are not `dropped_iterations`. `totals` still counts them.
   const leavesRest = isStopped && plan.countsAsK6 && "iterations" in scenario.executor;
   const left = leavesRest ? (totals.dropped[DROP_REASONS.indexOf("stopped")] ?? 0) : 0;
@@ -120,10 +127,25 @@ export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioT
     ["dropped_iterations", counter(sum(totals.dropped) - left)],
     ["iteration_duration", trend(totals.iterationDuration)],
     ["pacing_error", trend(totals.pacing)],
+    ...endedEarlyIn(plan, scenario, totals.completed, recorded),
     // A peer may report fewer request phases than `PHASES` has.
     ...PHASES.map((phase, i): [string, Reading] => [`http_req_${phase}`, trend(totals.phases[i] ?? EMPTY_SKETCH)]),
   ];
   return values.map(([metric, value]) => ({ metric, tags, value }));
+}
+
+/** A plan's flow records `iteration_failed` itself, and so does code that declares it. For other code, the failures tell it. */
+function endedEarlyIn(plan: Plan, scenario: Scenario, total: number, recorded: readonly Series[]): [string, Reading][] {
+  const isWanted = plan.hasCode && plan.thresholds.some(({ metric }) => metric === ITERATION_FAILED);
+  if (!isWanted || ITERATION_FAILED in customMetricsOf(plan)) return [];
+  const ended = (recorded as SeriesOf<Failures>[]).filter(
+    (one) =>
+      one.value.type === "failures" &&
+      tagOf(one, "scenario") === scenario.name &&
+      ["exception", ITERATION_FAILED].includes(tagOf(one, "kind")),
+  );
+  const hits = sum(ended.map(({ value }) => value.count));
+  return [[ITERATION_FAILED, { type: "rate", hits, total: Math.max(hits, total) }]];
 }
 
 /** If a metric was recorded with several types, the first in this list wins, so that all agents choose the same type. */

@@ -9,6 +9,7 @@ import type { Crossing } from "../records.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, type Reading, type Readings, type RequestSeries } from "./readings.ts";
+import { tagOf } from "./series-table.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -87,6 +88,7 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
   // A gauge of the target says nothing without readings, which unseen.ts points out.
   if (value === null && isOnTarget(threshold)) return true;
+  if (value === null && alwaysHolds(threshold)) return true;
   const isZero = input.countsAsK6 === true && threshold.aggregator !== "rate";
   if (value === null) {
     const readings = merged.readingsFor(threshold.tags);
@@ -94,6 +96,11 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
     return (isExcused || !isUnanswered(threshold, readings)) && (!isZero || compare(0, threshold));
   }
   return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
+}
+
+/** Returns true for an expression with which a test gets a row in the summary, or accepts all failures. */
+export function alwaysHolds({ metric, comparison, bound }: Threshold): boolean {
+  return (comparison === ">=" && bound === 0) || (metric.endsWith("_failed") && comparison === "<=" && bound === 1);
 }
 
 /** Returns the selector of a threshold as `metric` or `metric{tag:value}`. */
@@ -137,7 +144,8 @@ function isUnanswered({ metric, tags }: Threshold, readings: Readings): boolean 
 
 /** Returns true if requests were made but none got a response: all were refused, timed out or were interrupted. */
 function hasNoResponses(series: RequestSeries): boolean {
-  if (series.some(({ waiting }) => waiting.index.length > 0)) return false;
+  // Locust and JMeter report a status, but no time to the first byte.
+  if (series.some((one) => one.waiting.index.length > 0 || Number(tagOf(one, "status")) > 0)) return false;
   const count = countOf(series, "count");
   return count + countOf(series, "unanswered") > 0 && count === countOf(series, "failed");
 }

@@ -58,6 +58,7 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
   const own = mapOrEmpty(script["metrics"]) as ScriptSettings["metrics"];
   const ofCalls = mapOrEmpty(script["options"])["usesPackages"] === true ? CALL_METRICS : [];
   return new Map([
+    [ITERATION_FAILED, "rate"],
     [READ_DELAY_METRIC, "trend"],
     ...LLM_METRICS,
     ...ofCalls,

@@ -1,6 +1,6 @@
 // Implements `--baseline last`: chooses a run's baselines from the history of its test.
 
-import type { Baseline, Summary } from "../../core/summary-type.ts";
+import type { Baseline, Finding, Summary } from "../../core/summary-type.ts";
 import { findingsOf } from "../judging/findings.ts";
 import { judgeAfter } from "./baseline.ts";
 import { LAST_RUNS } from "./noise.ts";
@@ -8,24 +8,47 @@ import { whySpoiled, whyUnlike } from "./run-figures.ts";
 import { isSameLoad, isSameTest } from "./same-test.ts";
 
 /** "unjudged" runs had no limit or no baseline, and nothing else was wrong. "unusable" ones failed for a reason of their own. */
-type Role = "baseline" | "unjudged" | "narrow" | "rejected" | "unusable";
+type Role = "baseline" | "unjudged" | "excused" | "narrow" | "rejected" | "unusable";
 
 /**
  * How many runs of each role a test needs. Roles are counted apart, so that no number of failed runs pushes out a
  * baseline. More baselines would estimate the noise better, but from older runs.
  */
-const KEPT: Readonly<Record<Role, number>> = { baseline: 20, unjudged: 20, narrow: 5, rejected: 5, unusable: 5 };
+const KEPT: Readonly<Record<Role, number>> = {
+  baseline: 20,
+  unjudged: 20,
+  excused: 20,
+  narrow: 5,
+  rejected: 5,
+  unusable: 5,
+};
 
 const NO_BASELINE_LEFT =
   "the last run of this test did not pass the comparison, and the older runs that did are no longer stored; choose a new baseline with `loadswarm accept RUN`";
 
-function roleOf(summary: Summary): Role {
+/** Returns the findings by which a run has not passed, apart from its baselines. */
+function denialsOf(summary: Summary): Finding[] {
+  return findingsOf(summary).filter(({ claim, topic }) => claim !== null && topic !== "baseline");
+}
+
+/**
+ * `k6 run` lets a run pass that breaks only strict rules, so a test that always does must get baselines too. `judged` is the
+ * run that needs them. Under our own commands it has failed for that rule in any case.
+ */
+function isExcused({ topic, strict }: Finding, { requests }: Summary, judged: Summary): boolean {
+  return (
+    strict === true && 2 * requests.failed < requests.total && denialsOf(judged).some((one) => one.topic === topic)
+  );
+}
+
+function roleOf(summary: Summary, judged = summary): Role {
   const result = summary.baseline?.result;
   if (whySpoiled(summary) !== null) return "unusable";
   if (summary.accepted) return "baseline";
   if (summary.baseline?.narrow) return "narrow";
   if (result === "failed" || (result === "incomplete" && !summary.baseline!.first)) return "rejected";
-  if (findingsOf(summary).some(({ claim, topic }) => claim !== null && topic !== "baseline")) return "unusable";
+  const denials = denialsOf(summary);
+  if (denials.length > 0) return denials.every((one) => isExcused(one, summary, judged)) ? "excused" : "unusable";
   return result === "passed" ? "baseline" : "unjudged";
 }
 
@@ -64,7 +87,7 @@ export class LastRuns {
       this.#note ??= `run ${one.run} was left out, because it ${why}`;
       return true;
     }
-    const role = roleOf(one);
+    const role = roleOf(one, this.#summary);
     if (this.isComplete || this.#count(role) >= KEPT[role]) return false;
     this.#runs.unshift({ one, role });
     return true;
@@ -79,6 +102,7 @@ export class LastRuns {
     for (const { one, role } of this.#runs) {
       hasFailed ||= role === "rejected" || role === "narrow";
       if (role === "narrow" && chosen.length > 0) chosen.push(one);
+      if (role === "excused") chosen.push(one);
       if (role === "baseline") trusted = 0;
       if (role === "baseline" || (role === "unjudged" && !hasFailed && trusted-- > 0)) chosen.push(one);
       // Runs without a limit have no verdict of their own, so they are judged here.

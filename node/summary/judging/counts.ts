@@ -27,9 +27,19 @@ export function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string
   return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
 }
 
-/** Returns true if the test has a threshold of its own on this metric, with whatever tags. */
+/** Returns the selectors of the test's own thresholds on this metric that can fail the run. */
+export function selectorsOn(summary: Summary, name: string): string[] {
+  const limits = ownThresholds(summary).filter(({ metric, level }) => level !== "warn" && baseName(metric) === name);
+  return [...new Set(limits.map(({ metric }) => metric))];
+}
+
 export function hasThresholdOn(summary: Summary, name: string): boolean {
-  return ownThresholds(summary).some(({ metric }) => baseName(metric) === name);
+  return selectorsOn(summary, name).length > 0;
+}
+
+/** Returns the scenario that a selector names, or undefined if it covers all. */
+export function scenarioOf(selector: string): string | undefined {
+  return /[{,]scenario:([^,}]*)/.exec(selector)?.[1];
 }
 
 /** As in k6, `http_req_failed` leaves out a script's gRPC calls, event streams, WebSockets and requests without a callback. */

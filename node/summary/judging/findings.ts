@@ -41,7 +41,7 @@ function foundBy(rule: Rule, given: string | Reason, summary: Summary): Found {
     topic,
     claim,
     text,
-    ...(rule.claim !== null && { exitCode: reason.exitCode ?? rule.exitCode, label: rule.label }),
+    ...(rule.claim !== null && { exitCode: reason.exitCode ?? rule.exitCode, label: reason.label ?? rule.label }),
     ...(rule.claim !== null && rule.strict && { strict: true }),
     ...(warning !== undefined && { warning: warning === true ? reason.text : warning(summary) }),
   };

@@ -8,11 +8,10 @@ import { intervalS } from "../chart.ts";
 import { onOneLine, timesText } from "../failures.ts";
 import { counted, duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
-import { baseName, nounOf } from "../metrics.ts";
+import { nounOf } from "../metrics.ts";
 import { shortageAdvice, takerText } from "../other-runs.ts";
 import { briefName, periodsOf } from "../periods.ts";
-import { ownThresholds } from "../state.ts";
-import { attemptsOf, errorCount, hasThresholdOn } from "./counts.ts";
+import { attemptsOf, errorCount, hasThresholdOn, scenarioOf, selectorsOn } from "./counts.ts";
 import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happened.ts";
 import { starvation } from "./own-delay.ts";
 import type { Reason } from "./reason.ts";
@@ -191,9 +190,7 @@ export function droppedByPlan(summary: Summary, all: readonly IterationCounts[])
 /** Reports what the plan's limits have dropped in the scenarios that no threshold on `dropped_iterations` selects. */
 export function planLimits(summary: Summary): Reason[] {
   const { iterations, scenarios } = summary;
-  const selected = ownThresholds(summary)
-    .filter(({ metric }) => baseName(metric) === "dropped_iterations")
-    .map(({ metric }) => /[{,]scenario:([^,}]*)/.exec(metric)?.[1]);
+  const selected = selectorsOn(summary, "dropped_iterations").map(scenarioOf);
   if (selected.includes(undefined)) return [];
   const others = Object.entries(scenarios).filter(([name]) => !selected.includes(name));
   const { count, text } = droppedByPlan(

@@ -14,8 +14,9 @@ export interface Reason {
   readonly clause?: string;
   readonly fraction?: number;
   readonly about?: readonly Subject[];
-  /** Replaces the exit code of the rule. */
+  /** These replace the exit code and the label of the rule. */
   readonly exitCode?: number;
+  readonly label?: string | undefined;
 }
 
 export const plain = (text: string): Reason[] => [{ text, brief: text }];

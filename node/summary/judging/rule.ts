@@ -16,7 +16,7 @@ export const CLAIMS: Readonly<Record<Claim, string>> = {
 /** What only the command that follows a run can know. */
 export interface OfCommand {
   /** The conditions that the command has judged itself and found unmet, such as those of Artillery's `ensure`. */
-  readonly unmet?: readonly (Pick<Reason, "text" | "about"> & { readonly exitCode: number })[];
+  readonly unmet?: readonly (Pick<Reason, "text" | "about" | "label"> & { readonly exitCode: number })[];
   /** True if a stop is the usual end of the test, as it is under Locust. The run then counts as finished. */
   readonly isStopPlanned?: boolean;
 }

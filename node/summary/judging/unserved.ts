@@ -6,7 +6,7 @@ import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { briefName } from "../periods.ts";
 import { measuredIterations } from "../warm-up.ts";
-import { attemptsOf, countOfKinds, hasThresholdOn, uncountedOf } from "./counts.ts";
+import { attemptsOf, countOfKinds, hasThresholdOn, scenarioOf, selectorsOn, uncountedOf } from "./counts.ts";
 import { advised, type Reason } from "./reason.ts";
 import { DEBUG } from "./untested.ts";
 import * as warnings from "./warnings.ts";
@@ -23,13 +23,18 @@ export function hasOnlyThrown(summary: Summary): boolean {
 
 export function endedIterations(summary: Summary): Reason[] {
   const { failedIterations, failures = [], requests, checks } = summary;
-  if (failedIterations === undefined || hasThresholdOn(summary, "iteration_failed")) return [];
-  if (hasOnlyThrown(summary)) return advised("every iteration ended with an exception", DEBUG);
+  const selectors = selectorsOn(summary, "iteration_failed");
+  if (failedIterations === undefined || selectors.map(scenarioOf).includes(undefined)) return [];
+  if (selectors.length === 0 && hasOnlyThrown(summary))
+    return advised("every iteration ended with an exception", DEBUG);
   // A failed request or check may end its iteration, and the thresholds have judged those.
   const judged = Object.values(checks).reduce((sum, { fails }) => sum + fails, requests.failed);
   const { exception, failed } = failedIterations;
-  const count = exception + Math.max(0, failed - judged);
-  const all = Math.max(count, measuredIterations(summary));
+  // A threshold on one scenario says nothing about the others.
+  const selected = selectors.map((one) => summary.metrics[one]).filter((one) => one?.type === "rate");
+  const count = selected.reduce((rest, { passes }) => rest - passes, exception + Math.max(0, failed - judged));
+  const others = selected.reduce((rest, { passes, fails }) => rest - passes - fails, measuredIterations(summary));
+  const all = Math.max(0, count, others);
   if (count <= MAX_FAILED_FRACTION * all) return [];
   const kind = 2 * exception >= count ? "exception" : "iteration_failed";
   const top = failures.find((one) => one.kind === kind);
@@ -40,11 +45,13 @@ export function endedIterations(summary: Summary): Reason[] {
 
 /** A small scenario that never works is under 1 % of the iterations, but what it was to test has not been tested. */
 export function throwingScenarios(summary: Summary): Reason[] {
-  if (hasOnlyThrown(summary) || hasThresholdOn(summary, "iteration_failed")) return [];
+  const selected = selectorsOn(summary, "iteration_failed").map(scenarioOf);
+  if (hasOnlyThrown(summary) || selected.includes(undefined)) return [];
   const names = Object.entries(summary.scenarios)
+    .filter(([name]) => !selected.includes(name))
     .filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed))
     .map(([name]) => `the scenario ${name}`);
-  return (summary.throwingFlows ?? names).flatMap((text) =>
+  return (selected.length === 0 ? (summary.throwingFlows ?? names) : names).flatMap((text) =>
     advised(`every iteration of ${printable(text)} ended with an exception`, DEBUG),
   );
 }

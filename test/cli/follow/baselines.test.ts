@@ -135,3 +135,11 @@ test("compare shows the trend of many files, and judges the last with --max-wors
   const judged = await runCli(["compare", ...files.slice(0, 6), "--max-worse", "10", "--json"]);
   assert.deepEqual([judged.code, JSON.parse(judged.out).baseline.result], [99, "failed"]);
 });
+
+test("a test that always crosses a default threshold gets baselines, but a healthy run does not take them", () => {
+  const thresholds = [{ metric: "http_req_failed", expression: "rate<0.01", ok: false, value: 0.02, default: true }];
+  const failing = () => withOutcome({ ...planned({ failed: 1 }), outcome: undefined, thresholds });
+  const history = [failing()];
+  assert.equal(judgeByLast(failing(), history, 50).runs.length, 1);
+  assert.equal(judgeByLast(planned(), history, 50).first, true);
+});

@@ -355,7 +355,11 @@ describe("the default thresholds", () => {
     ["one on times replaces none", [limit("http_req_duration", {})], { http_req_failed: 0.2, checks }],
     ["one on failures leaves that on checks", [limit("http_req_failed", {})], { checks }],
     ["one on checks leaves that on failures", [limit("checks", {})], { http_req_failed: 0.2 }],
-    ["one that only warns replaces it too", [limit("http_req_failed", {}, { level: "warn" })], { checks }],
+    [
+      "one that only warns replaces none",
+      [limit("http_req_failed", {}, { level: "warn" })],
+      { http_req_failed: 0.2, checks },
+    ],
     [
       "one on a step leaves the others",
       [limit("http_req_failed", { name: "search" })],
@@ -370,6 +374,16 @@ describe("the default thresholds", () => {
       "a count of failures replaces it",
       [limit("http_reqs", { expected_response: "false" })],
       { http_req_failed: 0, checks },
+    ],
+    [
+      "a count of successes does not",
+      [limit("http_reqs", { expected_response: "true" })],
+      { http_req_failed: 0.2, checks },
+    ],
+    [
+      "nor does one that only adds a row",
+      [threshold("count>=0", "http_reqs", { tags: { expected_response: "false" } })],
+      { http_req_failed: 0.2, checks },
     ],
     ["a count of all requests does not", [limit("http_reqs", {})], { http_req_failed: 0.2, checks }],
   ])

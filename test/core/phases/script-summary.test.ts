@@ -106,6 +106,25 @@ describe("the summary of a script", () => {
       assert.deepEqual([summary.requests.failed, exitCode(summary)], [0, code]);
     });
 
+  it("has iteration_failed for a threshold that names it, from its exceptions", () => {
+    const scenario = scriptPlan().scenarios[0].name;
+    const thrown = series(
+      "failures",
+      { scenario, name: "x", kind: "exception" },
+      { type: "failures", count: 2, sample: "" },
+    );
+    const [result] = summaryOf([thrown], {}, [threshold("rate<=0", "iteration_failed")]).thresholds;
+    assert.deepEqual([result.ok, result.value > 0], [false, true]);
+  });
+
+  it("lets a threshold that accepts all failures hold without data, although no request got a response", () => {
+    const { value, ...key } = requests({ name: "/a", status: "0", expected_response: "false" }, 3);
+    const unanswered = { ...key, value: { ...value, waiting: sketch() } };
+    const limits = ["rate>=0", "rate>0.9"].map((expression) => threshold(expression, "checks"));
+    const [always, usual] = summaryOf([unanswered], {}, limits).thresholds;
+    assert.deepEqual([always.ok, usual.ok], [true, false]);
+  });
+
   it("fails if the script calls test.fail()", () => {
     const summary = summaryOf([failure("test_fail", "default", "too slow", 1)]);
     assert.deepEqual([summary.verdict, summary.markedFailed, exitCode(summary)], ["fail", { reason: "too slow" }, 110]);
