@@ -682,6 +682,8 @@ export const SUMMARY = v.object({
       iteration_duration: TREND,
       /** How many of the completed iterations an exception ended. Absent if 0, and in summaries before 0.8. */
       exceptions: optional(amount),
+      /** Present if every iteration was interrupted before it had sent anything. */
+      sentNothing: flag,
     }),
   ),
   /** The Locust user classes or Artillery scenarios of which an exception ended every iteration. Absent if there are none. */

@@ -154,6 +154,7 @@ const CASES = [
     111,
   ],
   ["no request was sent", { requests: requests(0, { total: 0, bytesReceived: 0 }) }, "untested", "load", 111],
+  ["a scenario sent nothing", { scenarios: { b: { ...SCENARIO, sentNothing: true } } }, "untested", "load", 111],
   ["most requests got no answer", { requests: requests(0, { unanswered: 1001 }) }, "untested", "target", 111],
   [
     "a threshold had no data",

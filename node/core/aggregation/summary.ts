@@ -440,9 +440,22 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
         iterations: countsOf(scenario, totals, clock),
         iteration_duration: trendOf(measured.iterationDuration),
         ...nonZero({ exceptions: exceptionsIn(merged, scenario.name) }),
+        ...(clock.isFinal && hasSentNothing(scenario, totals, merged) && { sentNothing: true as const }),
       },
     ]),
   );
+}
+
+/** Returns true if every iteration of a scenario was interrupted before it had sent anything. */
+function hasSentNothing({ name }: Scenario, { started, completed }: ScenarioTotals, merged: Merged): boolean {
+  if (started === 0 || completed > 0) return false;
+  const readings = merged.wholeReadings();
+  const tables = [
+    readings.steps,
+    readings.failures,
+    ...["ws_sessions", "grpc_streams"].map((one) => readings.tableOf(one)),
+  ];
+  return tables.every((table) => table.select({ scenario: name }).length === 0);
 }
 
 function startOf(scenario: Scenario): { waitsFor?: string[]; startSeconds?: number } {

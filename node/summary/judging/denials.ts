@@ -13,7 +13,7 @@ import { plain } from "./reason.ts";
 import { type DenyingRule, onlyIf } from "./rule.ts";
 import { crossedDefaults, crossedReasons, withoutData, withoutReadings } from "./thresholds.ts";
 import { endedIterations, errorEvents, missingMessages, throwingScenarios, uncountedFailures } from "./unserved.ts";
-import { mostlyUnanswered, untested } from "./untested.ts";
+import { mostlyUnanswered, silentScenarios, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
 
 /** The topic of what a command has judged itself. */
@@ -306,6 +306,13 @@ const STRICT: readonly DenyingRule[] = [
     ...incomplete("target", "incomplete"),
     weight: "untested",
     find: mostlyUnanswered,
+  },
+  {
+    topic: "untested",
+    when: "Every iteration of a scenario was interrupted before it had sent anything.",
+    ...incomplete("load", "incomplete"),
+    weight: "untested",
+    find: silentScenarios,
   },
   {
     topic: "no data",

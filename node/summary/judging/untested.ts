@@ -6,6 +6,7 @@ import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
 import { shortageAdvice } from "../other-runs.ts";
+import { briefName } from "../periods.ts";
 import { measuredPoints } from "../warm-up.ts";
 import { failedRequests } from "./causes.ts";
 import { attemptsOf } from "./counts.ts";
@@ -74,4 +75,17 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
   return count > MAX_UNANSWERED_FRACTION * all
     ? advised(`${count} of ${counted(all, nounOf(summary))} got no answer`, CHECK_TARGET)
     : [];
+}
+
+/** Names the scenarios that have tested nothing, although others have. A package's own connections belong to no scenario. */
+export function silentScenarios({ scenarios, requests, state, packages }: Summary): Reason[] {
+  if (state !== "finished" || requests.total === 0 || packages?.connections) return [];
+  return Object.entries(scenarios)
+    .filter(([, { sentNothing }]) => sentNothing)
+    .flatMap(([name]) =>
+      advised(
+        `the scenario ${briefName(name)} was interrupted before it had sent anything`,
+        "give it more time, with its duration or gracefulStop",
+      ),
+    );
 }
