@@ -90,7 +90,7 @@ test("runs without a stored verdict are baselines only if they would have passed
   const history = [...many(6, () => run()), { ...run(), ...crossed }, ...many(4, () => run({ slower: 1.3 }))];
   const { result, runs } = judgeByLast(run({ slower: 1.3 }), history, 10);
   assert.deepEqual([result, runs], ["failed", ["r2", "r3", "r4", "r5", "r6"]]);
-  assert.equal(judgeByLast(run({ rate: 10 }), history, 10).result, "none");
+  assert.equal(judgeByLast(run({ rate: 10 }), history, 10).first, true);
 });
 
 test("a test keeps its history if it is edited, moved or aimed at a new host, and another test does not get it", () => {
@@ -112,11 +112,11 @@ test("a test keeps its history if it is edited, moved or aimed at a new host, an
   assert.equal(resultOf({ host: "pr-7.shop.test", source: ["path", "edited"] }), "failed");
   assert.equal(resultOf({ host: "pr-7.shop.test", source: ["other path", "content"] }), "failed");
   assert.equal(resultOf(elsewhere), "failed");
-  assert.equal(resultOf({ ...elsewhere, area: "billing" }), "none");
-  assert.equal(resultOf({ ...elsewhere, host: "billing.test" }), "none");
+  assert.equal(resultOf({ ...elsewhere, area: "billing" }), "incomplete");
+  assert.equal(resultOf({ ...elsewhere, host: "billing.test" }), "incomplete");
   // The previous release did not store the source.
   assert.equal(resultOf({ host: "pr-7.shop.test" }, { source: null }), "failed");
-  assert.equal(resultOf({ area: "billing" }, { source: null }), "none");
+  assert.equal(resultOf({ area: "billing" }, { source: null }), "incomplete");
 });
 
 test("a narrow failure says so and teaches the noise, but never lets a lasting regression pass", () => {
@@ -127,7 +127,7 @@ test("a narrow failure says so and teaches the noise, but never lets a lasting r
   const noisy = nightsAt([1, 1.22, 1.05, 1.24, 1.1, 1.22]);
   assert.deepEqual(
     noisy.map(({ exitCode }) => exitCode),
-    [0, 99, 0, 0, 0, 0],
+    [111, 99, 0, 0, 0, 0],
   );
   assert.match(noisy[1].reasons[0], /may be noise/);
   const [, ...slower] = nightsAt([1, ...Array(12).fill(1.22)]);

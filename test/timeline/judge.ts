@@ -54,7 +54,8 @@ function wrongIn(period, { what, atS, forS, name }, { outages = [] }) {
 /** The words of the verdict may blame only a side that had a cause, and its first line must tell of one. */
 function wrongInVerdict(causes, summary) {
   const { headline, reasons } = verdictOf(summary);
-  const said = [headline, ...reasons].join("\n");
+  // The advice on maxVUs names an exception, and blames nobody.
+  const said = [headline, ...reasons].join("\n").replaceAll("unless the target hung", "");
   const has = (side) => causes.some(({ what }) => EXPECTED[what].side === side);
   return [
     causes.length > 0 && !/ at \d+s/.test(headline) && "the first line has no time",

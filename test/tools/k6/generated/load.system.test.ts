@@ -59,9 +59,11 @@ async function runK6(seed: number, isLong: boolean) {
 
 function start({ seed, script, file, k6 }) {
   const [alone, shared] = [target.newRun(), target.newRun()];
+  // Some loads lack VUs on purpose, and their drops are compared with those of k6.
+  const common = [file, "--json", "-", "--threshold", "dropped_iterations=count>=0"];
   const ended = Promise.all([
-    loadswarm("run", file, "--json", "-", "--workers", String([1, 2, 8][seed % 3]), ...alone.flags),
-    loadswarm("publish", file, "--json", "-", "--to", agents[0].apiUrl, ...shared.flags),
+    loadswarm("run", ...common, "--workers", String([1, 2, 8][seed % 3]), ...alone.flags),
+    loadswarm("publish", ...common, "--to", agents[0].apiUrl, ...shared.flags),
   ]);
   return { seed, script, ended, k6, alone: alone.seen, shared: shared.seen };
 }
