@@ -79,7 +79,8 @@ test("a Job's failed night has one verdict on every agent, also after all have r
   const metrics = await (await fetch(`${before[2].apiUrl}/metrics`)).text();
   assert.match(metrics, RegExp(`^loadswarm_baseline_ok{run_id="${run}"} 0$`, "m"));
   // The successor of a killed pod follows the same run.
-  assert.deepEqual((await night(before[1], "second")).summary.outcome, failed.summary.outcome);
+  const stored = { ...failed.summary.outcome, byCommand: true };
+  assert.deepEqual((await night(before[1], "second")).summary.outcome, stored);
   for (const agent of before) agent.kill();
 
   // One copy of the comparison is damaged, and the other replaces it.
@@ -102,5 +103,7 @@ test("a Job's failed night has one verdict on every agent, also after all have r
   });
   assert.equal((await runCli(["accept", run, "--to", agents[0].apiUrl])).code, 0);
   const next = await night(agents[1], "third");
-  assert.deepEqual([next.code, next.summary.baseline.runs], [0, [run]], next.log);
+  // It is no worse than the accepted run, but its checks still cross the default threshold.
+  const { result, runs: baselines } = next.summary.baseline;
+  assert.deepEqual([next.code, result, baselines], [99, "passed", [run]], next.log);
 });
