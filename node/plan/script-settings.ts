@@ -16,13 +16,16 @@ export function customMetricsOf({ script }: Settings): ScriptSettings["metrics"]
 
 /** Returns the custom metrics whose values are milliseconds. */
 export function timeMetricsOf(settings: Settings): readonly string[] {
-  const names = k6OptionsOf(settings)["timeMetrics"];
-  return Array.isArray(names) ? names : [];
+  return namesIn(settings, "timeMetrics");
 }
 
 /** Returns the custom rates that get a sample only for a failure. */
 export function failureRatesOf(settings: Settings): readonly string[] {
-  const names = k6OptionsOf(settings)["failureRates"];
+  return namesIn(settings, "failureRates");
+}
+
+function namesIn(settings: Settings, option: string): readonly string[] {
+  const names = k6OptionsOf(settings)[option];
   return Array.isArray(names) ? names : [];
 }
 

@@ -13,7 +13,7 @@ import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figur
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
 import { OF_COMMAND } from "../../summary/judging/denials.ts";
-import { find, findingsOf, RULES, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { denialsOf, find, findingsOf, RULES, warningsOf, warningText } from "../../summary/judging/findings.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { verdictOf } from "../../summary/judging/verdict.ts";
 import {
@@ -97,14 +97,13 @@ function gated(names: readonly string[], summaries: readonly Summary[], maxWorse
     ),
   };
   // Only the comparison is new. The run keeps the rest of its outcome, also if its command or an older release has given it.
-  const findings = findingsOf(stored);
-  const denials = findings.filter(({ claim, topic }) => claim !== null && topic !== "baseline");
+  const denials = denialsOf(stored);
   const topics = new Set([...denials.map(({ topic }) => topic), "baseline", OF_COMMAND]);
   const rules = RULES.filter(({ claim, topic }) => claim === null || topics.has(topic));
   const foundAgain = new Set(
     find(last, {}, rules).flatMap(({ finding }) => (finding.claim === null ? [] : finding.topic)),
   );
-  const isStopPlanned = findings.some(({ topic }) => topic === "stopped as planned");
+  const isStopPlanned = findingsOf(stored).some(({ topic }) => topic === "stopped as planned");
   const unmet = denials
     .filter(({ topic }) => !foundAgain.has(topic))
     .map(({ text, label, exitCode }) => ({ text, label, exitCode: exitCode || EXIT.rateNotMet }));

@@ -1,4 +1,4 @@
-// Names the series that say how much of a run the gauges of its target have seen. core/phases/own-report.ts writes them,
+// Names the series that say how much of a run the gauges of its target have seen. core/phases/own-readings.ts writes them,
 // and core/aggregation/unseen.ts reads them.
 
 import { INTERNAL_PREFIX } from "./series.ts";

@@ -1,13 +1,16 @@
 // Implements `--baseline last`: chooses a run's baselines from the history of its test.
 
 import type { Baseline, Finding, Summary } from "../../core/summary-type.ts";
-import { findingsOf } from "../judging/findings.ts";
+import { denialsOf } from "../judging/findings.ts";
 import { judgeAfter } from "./baseline.ts";
 import { LAST_RUNS } from "./noise.ts";
 import { whySpoiled, whyUnlike } from "./run-figures.ts";
 import { isSameLoad, isSameTest } from "./same-test.ts";
 
-/** "unjudged" runs had no limit or no baseline, and nothing else was wrong. "unusable" ones failed for a reason of their own. */
+/**
+ * "unjudged" runs had no limit or no baseline, and nothing else was wrong. "unusable" ones failed for a reason of their own,
+ * and "excused" ones only by a rule that the tool's own command leaves out of its exit code.
+ */
 type Role = "baseline" | "unjudged" | "excused" | "narrow" | "rejected" | "unusable";
 
 /**
@@ -25,11 +28,6 @@ const KEPT: Readonly<Record<Role, number>> = {
 
 const NO_BASELINE_LEFT =
   "the last run of this test did not pass the comparison, and the older runs that did are no longer stored; choose a new baseline with `loadswarm accept RUN`";
-
-/** Returns the findings by which a run has not passed, apart from its baselines. */
-function denialsOf(summary: Summary): Finding[] {
-  return findingsOf(summary).filter(({ claim, topic }) => claim !== null && topic !== "baseline");
-}
 
 /**
  * `k6 run` lets a run pass that breaks only strict rules, so a test that always does must get baselines too. `judged` is the

@@ -316,7 +316,7 @@ const STRICT: readonly DenyingRule[] = [
   },
   {
     topic: "no data",
-    when: "A threshold had no data, unless it is a count that holds at 0, a rate to which the script only adds 1, or holds for any value, as `max>=0` does.",
+    when: "A threshold had no data. Exceptions are a count that holds at 0, a rate that only gets failures, and expressions such as `max>=0`.",
     ...incomplete("thresholds", "no data"),
     weight: "untested",
     find: withoutData,

@@ -59,6 +59,11 @@ export function findingsOf(summary: Summary): readonly Finding[] {
   return summary.outcome?.findings ?? find(summary).map(({ finding }) => finding);
 }
 
+/** Returns the findings by which a run has not passed, apart from its baselines. */
+export function denialsOf(summary: Summary): Finding[] {
+  return findingsOf(summary).filter(({ claim, topic }) => claim !== null && topic !== "baseline");
+}
+
 /** Returns the warnings, the most serious last, where a terminal shows them beside the verdict. */
 export function warningsOf(summary: Summary): Warning[] {
   const all = findingsOf(summary).flatMap(({ topic, warning }) =>

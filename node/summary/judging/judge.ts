@@ -3,7 +3,7 @@
 import { EXIT } from "../../common/errors.ts";
 import type { Finding, Outcome, Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../state.ts";
-import { find, findingsOf, type Found, RULES } from "./findings.ts";
+import { denialsOf, find, findingsOf, type Found, RULES } from "./findings.ts";
 import { HAPPENED } from "./happened.ts";
 import { headlineOf, headlineOfPass } from "./headline.ts";
 import type { OfCommand, Weight } from "./rule.ts";
@@ -76,8 +76,7 @@ export function exitCode(summary: Summary): number {
 
 /** Returns the exit code without the strict rules and the baselines, from which k6 and the other tools get theirs. */
 export function lenientExitCode(summary: Summary): number {
-  const applies = ({ claim, strict, topic }: Finding): boolean => claim !== null && !strict && topic !== "baseline";
-  return findingsOf(summary).find(applies)?.exitCode ?? EXIT.pass;
+  return denialsOf(summary).find(({ strict }) => !strict)?.exitCode ?? EXIT.pass;
 }
 
 /** Returns the exit code that the comparison gives a run that its own tool has passed. */
