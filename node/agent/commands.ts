@@ -139,7 +139,10 @@ export class Commands {
       ...zoneWarnings(parsed.plan, memberViews(this.#shell.machine)),
     ];
     const hash = planHash(parsed.document);
-    const request = { plan: parsed.plan, planHash: hash, key, permit };
+    // Whoever queues a plan expects a run after the earlier ones, so that request never joins one. A permit has a key.
+    const isQueued = parsed.plan.start.queue === true;
+    const ownKey = key ?? (isQueued && permit === null ? crypto.randomUUID() : null);
+    const request = { plan: parsed.plan, planHash: hash, key: ownKey, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
     const mustBePrepared = needsPreparation(parsed);
     const unready = await this.#unreadyFor(request, mustBePrepared);
@@ -148,7 +151,7 @@ export class Commands {
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, operators, nowMs, startLeadMsOf(config));
-    const joins = permit === null && isJoinKey(key);
+    const joins = permit === null && isJoinKey(key) && !isQueued;
     const active = runToJoin(this.#shell.machine.runs.active(nowMs), request);
     if (active !== undefined) return { ok: true, run: active, created: false, warnings };
     const reply = await this.#shell.request({

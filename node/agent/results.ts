@@ -170,9 +170,7 @@ export class Results {
         log: this.#options.log,
         members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
-        // The history needs only the final summary. Infinity leaves out the per-step tables while the run is still
-        // live.
-        gather: (run) => this.gather(run, Number.POSITIVE_INFINITY),
+        gather: (run, tablesAtSeconds) => this.gather(run, tablesAtSeconds),
       });
       await this.#history.start();
       return this.#history;

@@ -3,6 +3,7 @@
 import { isAfterLoad } from "../core/aggregation/phases.ts";
 import type { Reply } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
+import { awaitsTurn } from "../core/runs/queue-record.ts";
 import { hasEnded, isEnding } from "../core/runs/run-record.ts";
 import { lostSenders } from "../core/runs/unstopped.ts";
 import type { Shell } from "./runtime/shell.ts";
@@ -39,7 +40,11 @@ export async function stopRuns(
   const stopped = [...reply.runs];
   // Runs that were stopped before are checked too, so that a repeated stop does not look like a success.
   const named = machine.runs.all().filter((run) => which === "all" || which === run.spec.id);
-  const checked = named.filter((run) => stopped.includes(run.spec.id) || isEnding(run, nowMs));
+  const ending = named.filter((run) => stopped.includes(run.spec.id) || isEnding(run, nowMs));
+  // Runs in the queue have no load to look for, so the query for one of them confirms the stop of all.
+  const queued = ending.filter(awaitsTurn);
+  const confirming = queued.find((run) => stopped.includes(run.spec.id)) ?? queued[0];
+  const checked = ending.filter((run) => !awaitsTurn(run) || run === confirming);
   const check = async (record: RunRecord): Promise<void> => {
     const run = record.spec.id;
     const gather = (): Promise<Reply> => shell.request({ kind: "summarise", run, tablesAtMs: Infinity });

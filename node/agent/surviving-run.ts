@@ -7,9 +7,10 @@ import type { PublishRequest } from "./permission.ts";
 /** Returns the active run of the same signed plan. The core would not find it, because each permit gives a run another id. */
 export function runToJoin(
   active: readonly RunRecord[],
-  { planHash, key, permit }: PublishRequest,
+  { plan, planHash, key, permit }: PublishRequest,
 ): RunRecord | undefined {
-  return key === null && permit !== null ? active.find(({ spec }) => spec.planHash === planHash) : undefined;
+  const mayJoin = key === null && permit !== null && plan.start.queue !== true;
+  return mayJoin ? active.find(({ spec }) => spec.planHash === planHash) : undefined;
 }
 
 /**

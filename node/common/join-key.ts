@@ -2,8 +2,8 @@
 
 /**
  * The prefix of an idempotency key that lets a request join a running test. If the same plan is already running, the
- * request returns that run instead of starting one. This lets several jobs that publish one plan share a run. Like any
- * idempotency key, such a key starts at most one run.
+ * request returns that run instead of starting one. This lets several jobs that publish one plan share a run. A queued
+ * plan never joins one. Like any idempotency key, such a key starts at most one run.
  */
 const PREFIX = "join:";
 

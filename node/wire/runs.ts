@@ -2,6 +2,7 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun, SkippedRun, UnreadableRun } from "../core/frame.ts";
+import { MAX_ACTIVE_RUNS, MAX_ENDED_RUNS } from "../core/limits.ts";
 import { ACTION_KINDS, type RunControl, type RunRecord } from "../core/records.ts";
 import { MAX_UNREADABLE_REASON_LENGTH } from "../core/runs/unreadable-record.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
@@ -178,7 +179,7 @@ export function forgottenFromWire(wire: Loose): ForgottenRun {
  * because a parsed plan can take 8 MiB.
  */
 const knownPlans = new Map<string, WeakRef<Plan>>();
-const MAX_KNOWN_PLANS = 64;
+const MAX_KNOWN_PLANS = MAX_ACTIVE_RUNS + MAX_ENDED_RUNS;
 
 function planOf(document: string, hash: string): Plan {
   const known = knownPlans.get(hash)?.deref();

@@ -12,6 +12,7 @@ import { hasEnded } from "../../summary/state.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import { latestFirst, type RunView } from "../run-view.ts";
+import { Checkpoints } from "./checkpoints.ts";
 import { COPIES, Keepers } from "./keepers.ts";
 import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
@@ -51,8 +52,8 @@ export interface HistoryOptions {
   /** Returns the live members that support the run history. */
   members(): readonly Reachable[];
   record(run: string): RunRecord | undefined;
-  /** Gathers the summary of a run from the agents' memory. */
-  gather(run: string): Promise<Summary>;
+  /** Gathers the summary of a run from the agents' memory. With `tablesAtSeconds`, an active run's tables may be left out. */
+  gather(run: string, tablesAtSeconds?: number): Promise<Summary>;
 }
 
 /** The agents' own summary of a run, and what commands have added to it. */
@@ -65,6 +66,7 @@ export class History {
   readonly #options: HistoryOptions;
   readonly #store: Store | null;
   readonly #keepers: Keepers;
+  readonly #checkpoints: Checkpoints | null;
   readonly #closed = new AbortController();
   /** The most complete final summary that this agent has gathered, for each run that the swarm still has in memory. */
   readonly #seen = new Map<string, { readonly entry: Entry; readonly saved: Promise<unknown> }>();
@@ -79,13 +81,34 @@ export class History {
     this.#options = options;
     this.#store = config && new Store(config, log);
     this.#keepers = new Keepers({ self, store: this.#store, network, members, stored: () => this.#stored() });
+    this.#checkpoints = config && this.#createCheckpoints(config);
+  }
+
+  #createCheckpoints(config: HistoryConfig): Checkpoints {
+    const { record, gather } = this.#options;
+    return new Checkpoints({
+      // The store of the runs has the same disk, and reports its faults.
+      store: new Store(config, { warn() {} }, "checkpoints"),
+      signal: this.#closed.signal,
+      isFirstKeeper: () => this.#place() >= 0 && this.#place() < COPIES,
+      record,
+      gather,
+      bytesOf: (known, last) => bytesOf(storedRunOf(known, last, undefined)),
+      isInSwarm: (entry) =>
+        [record(entry.run)].some((known) => known !== undefined && idOf(known) === exactIdOf(entry)),
+      isStored: async (entry) => ((await this.#keepers.find(exactIdOf(entry)))?.entry.revision ?? -1) >= entry.revision,
+      put: (bytes) => this.#put(bytes),
+      failed: (error) => this.#failed(error),
+    });
   }
 
   async start(): Promise<void> {
     await this.#keepers.serve();
     // A directory that cannot be written is reported now, and not only when the first run has ended.
     void this.#store?.disk();
-    if (this.#store !== null) this.#inBackground(this.#keepSpreading());
+    if (this.#checkpoints === null) return;
+    for (const work of [this.#keepSpreading(), this.#checkpoints.keepWriting(), this.#checkpoints.keepReviewing()])
+      void this.#inBackground(work);
   }
 
   event(event: SwarmEvent): void {
@@ -96,6 +119,7 @@ export class History {
     }
     const record = this.#options.record(event.run);
     if (record === undefined) return;
+    this.#checkpoints?.changed(event);
     if (!hasEnded(event)) {
       if (this.#store !== null) this.#inBackground(this.#store.supersede(event.run, publishedAtOf(record)));
     } else if (this.#store !== null && !this.#archiving.has(event.run)) {
@@ -132,7 +156,7 @@ export class History {
     const bytes = bytesOf(stored);
     const entry = entryOf(stored, bytes.length);
     const write = async (): Promise<unknown> => {
-      if (await this.#store?.put(bytes)) this.#stored();
+      await this.#put(bytes);
       return this.#keepers.spread([entry], async () => bytes);
     };
     await Promise.all([this.#keepers.exchange([], [{ entry, judgement }]), within(JUDGEMENT_MS, write())]);
@@ -177,6 +201,8 @@ export class History {
       const judged = this.#keepers.judgements.get(keyOf(view.run))?.entry;
       const [best] = bestOf([kept, seen, judged].filter((entry) => entry !== undefined));
       const publishedAtMs = this.#options.record(view.run)?.spec.publishedAtMs ?? 0;
+      // An agent that restarted while it was cut off may have stored a run as lost that is going on.
+      if (!hasEnded(view)) return [view, publishedAtMs];
       return [{ ...view, ...best?.view, ...(kept !== undefined && { stored: true }) }, publishedAtMs];
     });
     const taken = new Set(known.map(({ run }) => run));
@@ -190,7 +216,10 @@ export class History {
   /** Copies this agent's stored runs to other agents before it leaves, because its disk may be deleted afterwards. */
   async handOver(): Promise<void> {
     if (this.#store === null) return;
-    const finished = within(HANDOVER_MS / 2, Promise.all(this.#archiving.values()));
+    const finished = within(
+      HANDOVER_MS / 2,
+      Promise.all([...this.#archiving.values(), this.#checkpoints?.beforeLeaving()]),
+    );
     await within(
       HANDOVER_MS,
       finished.then(() => this.#spread(true)),
@@ -203,19 +232,17 @@ export class History {
 
   /** Gathers and stores a run's final summary if this agent is one of `#keepers`, even if no client asks for it. */
   async #archive(record: RunRecord): Promise<void> {
-    const { self, gather } = this.#options;
+    const { gather } = this.#options;
     const { signal } = this.#closed;
     const run = record.spec.id;
-    const keepers = this.#keepers.all();
-    // The list of keepers is empty while a lone agent is still joining. That agent then acts as the first keeper.
-    const place = keepers.length === 0 ? 0 : keepers.findIndex(({ id }) => id === self);
+    const place = this.#place();
     if (place < 0) return;
     if (place >= COPIES) {
       await sleep((place - COPIES + 1) * STANDBY_MS, null, { signal, ref: false });
       if ((await this.#keepers.find(idOf(record))) !== null) return;
     }
     for (let pauseMs = CHECK_MS / 2; ; pauseMs = Math.min(1.5 * pauseMs, STANDBY_MS)) {
-      const summary = await gather(run);
+      const summary = await gather(run, Infinity);
       if (hasEnded(summary)) return void (await this.#save(this.#options.record(run) ?? record, summary));
       await sleep(pauseMs, null, { signal, ref: false });
     }
@@ -236,8 +263,19 @@ export class History {
     if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
     const run = storedRunOf(record, summary, this.#keepers.judgements.get(idOf(record))?.judgement);
     const bytes = bytesOf(run);
-    if (await this.#store.put(bytes)) this.#stored();
-    else await this.#keepers.spread([entryOf(run, bytes.length)], async () => bytes);
+    if (!(await this.#put(bytes))) await this.#keepers.spread([entryOf(run, bytes.length)], async () => bytes);
+  }
+
+  async #put(bytes: Buffer): Promise<boolean> {
+    const isWritten = (await this.#store?.put(bytes)) ?? false;
+    if (isWritten) this.#stored();
+    return isWritten;
+  }
+
+  /** Returns this agent's place among the keepers, or -1. There are none while a lone agent is joining, so it is the first. */
+  #place(): number {
+    const keepers = this.#keepers.all();
+    return keepers.length === 0 ? 0 : keepers.findIndex(({ id }) => id === this.#options.self);
   }
 
   #stored(): void {
@@ -257,7 +295,10 @@ export class History {
     if (runs.length === 0) return;
     const gatherAll = async (): Promise<void> => {
       for (const run of runs) {
-        const [record, summary] = [this.#options.record(run), await this.#options.gather(run).catch(() => null)];
+        const [record, summary] = [
+          this.#options.record(run),
+          await this.#options.gather(run, Infinity).catch(() => null),
+        ];
         if (record !== undefined && summary !== null && hasEnded(summary)) void this.#save(record, summary);
       }
     };
@@ -270,6 +311,7 @@ export class History {
     let [offeredTo, pauseMs, dueAtMs] = ["", CHECK_MS, 0];
     for (;;) {
       await sleep(CHECK_MS, null, { signal, ref: false });
+      if (await this.#store!.writeAgain()) this.#stored();
       const isDue = this.#hasNewRuns || performance.now() >= dueAtMs;
       if (!isDue && !this.#haveMembersChanged) continue;
       this.#haveMembersChanged = false;
@@ -295,10 +337,12 @@ export class History {
   #inBackground(work: Promise<unknown>): Promise<void> {
     return work.then(
       () => {},
-      (err: unknown) => {
-        if (!this.#closed.signal.aborted) this.#options.log.warn({ err }, "the history of runs was not updated");
-      },
+      (error: unknown) => this.#failed(error),
     );
+  }
+
+  #failed(err: unknown): void {
+    if (!this.#closed.signal.aborted) this.#options.log.warn({ err }, "the history of runs was not updated");
   }
 }
 

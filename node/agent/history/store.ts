@@ -25,6 +25,8 @@ const MAX_FILE_BYTES = MAX_CALL_BYTES - 4096;
 const ABANDONED_MS = 3_600_000;
 /** After a failed write the agent takes no copies for this long, so that other agents store them instead. */
 const RETRY_AFTER_MS = 60_000;
+/** The runs that could not be written are tried again this long after the last failure. */
+const WRITE_AGAIN_MS = 5000;
 
 export class Store {
   readonly #config: HistoryConfig;
@@ -34,13 +36,15 @@ export class Store {
   readonly #files = new Map<string, Entry | "damaged" | "newer">();
   /** Operations run one after another, so a disk that hangs takes only one thread of libuv's pool. */
   #queue: Promise<unknown> = Promise.resolve();
+  /** The runs whose writing has failed, as far as the limits allow. The swarm soon forgets them, so they wait here. */
+  #unwritten: (Entry & { readonly bytes: Uint8Array })[] = [];
   #disk: string | null = null;
   #failedAtMs = Number.NEGATIVE_INFINITY;
   #lastWarning = "";
 
-  constructor(config: HistoryConfig, log: Pick<Logger, "warn">) {
+  constructor(config: HistoryConfig, log: Pick<Logger, "warn">, folder: "runs" | "checkpoints" = "runs") {
     this.#config = config;
-    this.#runs = join(config.directory, "runs");
+    this.#runs = join(config.directory, folder);
     this.#log = log;
   }
 
@@ -104,8 +108,26 @@ export class Store {
         await this.#prune();
         return true;
       });
+      if (isWritten === null) this.#unwritten = this.#retained(bestOf([{ ...entry, bytes }, ...this.#unwritten]));
       return isWritten ?? false;
     });
+  }
+
+  /** Tries again to write the runs for which there was no room. Resolves to true if any was written. */
+  async writeAgain(): Promise<boolean> {
+    if (performance.now() < this.#failedAtMs + WRITE_AGAIN_MS) return false;
+    let hasWritten = false;
+    for (let next; (next = this.#unwritten.shift()); hasWritten = true) {
+      if (!(await this.put(next.bytes, next.isSuperseded))) break;
+      this.#failedAtMs = Number.NEGATIVE_INFINITY;
+    }
+    return hasWritten;
+  }
+
+  remove(copy: Copy): Promise<unknown> {
+    const names = this.#held().flatMap(([name, entry]) => (exactIdOf(entry) === exactIdOf(copy) ? name : []));
+    const removeAll = () => Promise.all(names.map((name) => rm(join(this.#runs, name), { force: true })));
+    return this.#inTurn(() => this.#writing(removeAll));
   }
 
   /** Marks earlier runs with this id as superseded, so that a request for the new run never returns an earlier run. */

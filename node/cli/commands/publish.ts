@@ -73,7 +73,7 @@ export async function command(
   if (published.joined !== null) {
     const how = isOwn ? "; following it" : "; following it, and Ctrl-C only detaches";
     note(`${joinedText(published)}${isOver(published) ? "" : how}`);
-    return finish({ ...followed, messages: undefined }, isOwn ? "stop" : "detach");
+    return finish({ ...followed, messages: undefined, hasJoined: true }, isOwn ? "stop" : "detach");
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;

@@ -3,7 +3,7 @@
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { baselineCode, judgementOf, lenientExitCode, withOutcome } from "../../summary/judging/judge.ts";
+import { asJoined, baselineCode, judgementOf, lenientExitCode, withOutcome } from "../../summary/judging/judge.ts";
 import type { OfCommand } from "../../summary/judging/rule.ts";
 import { verdictOf } from "../../summary/judging/verdict.ts";
 import { warn } from "../warnings.ts";
@@ -29,6 +29,8 @@ export interface ConclusionOptions {
 export interface VerdictKeeper {
   /** Undefined for a run in this process. */
   readonly address?: unknown;
+  /** True if the command asked for a run, and got one that already existed. */
+  readonly hasJoined?: boolean;
   /** Stores the verdict with the run, for what the agents cannot know themselves. */
   keepVerdict?(verdict: Pick<Summary, "outcome" | "baseline" | "observed">): Promise<void>;
 }
@@ -44,7 +46,17 @@ export async function concluded(
   options: ConclusionOptions,
   io: Io,
 ): Promise<Summary> {
-  if (end.outcome?.byCommand) return end;
+  const summary = end.outcome?.byCommand ? end : await judgedHere(given, end, keeper, options, io);
+  return keeper.hasJoined ? asJoined(summary) : summary;
+}
+
+async function judgedHere(
+  given: Summary,
+  end: Summary,
+  keeper: VerdictKeeper,
+  options: ConclusionOptions,
+  io: Io,
+): Promise<Summary> {
   const isOwn = options.source !== undefined;
   const isDiffering = given.differences !== undefined;
   const unmet = isDiffering ? [] : (options.unmetOf?.(given) ?? []);

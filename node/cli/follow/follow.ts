@@ -215,7 +215,7 @@ function asLost(source: RunSource, error: unknown): unknown {
   const isForgotten = error.code === "RUN_UNKNOWN";
   const why = isForgotten ? "the agents that respond no longer know it" : error.message;
   const next = isForgotten
-    ? "Agents lose their runs when all of them restart. Publish the plan again."
+    ? "A run ends when all agents restart. Publish the plan again."
     : error instanceof NoAgentsError
       ? "The run has ended with its agents."
       : `If any agent is left, the run may still be active: ${watchText(source)}`;

@@ -12,6 +12,9 @@ import { linkTo } from "./browser.ts";
  */
 let startKey = newJoinKey();
 
+/** The runs that already existed when this tab asked for them. */
+export const joinedRuns = new Set<string>();
+
 /** Returns a function that posts to `path`, and the state of the last attempt. */
 export function useStart(path: string) {
   const [isBusy, setBusy] = useState(false);
@@ -23,7 +26,9 @@ export function useStart(path: string) {
     try {
       const text = await fetchText(path, { method: "POST", body, headers: { "idempotency-key": startKey } });
       startKey = newJoinKey();
-      location.hash = linkTo("runs", parsed<{ run: string }>(text).run);
+      const { run, created } = parsed<{ run: string; created: boolean }>(text);
+      if (!created) joinedRuns.add(run);
+      location.hash = linkTo("runs", run);
     } catch (error) {
       setProblems(problemsOf(error));
     }

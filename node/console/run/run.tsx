@@ -24,6 +24,7 @@ import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Notice, Problems, Tabs, Tile } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
+import { joinedRuns } from "../base/start.ts";
 import { Changes } from "./changes.tsx";
 import { Charts } from "./charts.tsx";
 import { Accept, Controls, isPaused, RunAgain } from "./controls.tsx";
@@ -84,6 +85,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     <>
       {hasEnded(summary) && <Verdict summary={summary} />}
       <CurrentPeriod summary={summary} />
+      <Joined run={run} />
       <div class="heading">
         <Title summary={summary} />
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
@@ -103,6 +105,11 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       {current !== "Charts" && account}
     </>
   );
+}
+
+function Joined({ run }: { run: string }): VNode | null {
+  if (!joinedRuns.has(run)) return null;
+  return <Notice tone="warn">No new run was started, because this plan already had this one.</Notice>;
 }
 
 function Verdict({ summary }: { summary: Summary }): VNode {

@@ -150,11 +150,11 @@ export class Assignments {
    * urgent.
    */
   announce(runs: readonly RunRecord[]): void {
-    for (const run of runs) {
-      const frame = { runs: [run] };
+    for (const batch of inBatches(runs)) {
+      const frame = { runs: batch };
       this.#out.push({ kind: "broadcast", frame });
       this.#out.spread(frame, null);
-      this.#assign(run);
+      for (const run of batch) this.#assign(run);
     }
   }
 

@@ -16,9 +16,10 @@ export interface Segment {
 
 /**
  * The last request starts this long before a stop interrupts iterations. That leaves time for the stop to reach an agent,
- * and for the request to reach the target. A higher value would cut off more iterations that are about to end.
+ * and for the request to reach the target, also if both are busy. A higher value would cut off more iterations that are
+ * about to end.
  */
-export const LAST_REQUEST_LEAD_MS = 200;
+export const LAST_REQUEST_LEAD_MS = 500;
 
 /** The work that one agent's load engine has to do for a run, including all future changes that are already known. */
 export interface Assignment {

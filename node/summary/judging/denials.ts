@@ -71,6 +71,20 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
     explains: [...EVERYTHING, "cause"],
   },
   {
+    topic: "interrupted",
+    when: "All agents were ended while the run was active or waited. The [history](../deploy.md#history) has what was known.",
+    ...decides("load", EXIT.unreachable, "interrupted"),
+    find(one) {
+      if (one.abort?.cause !== "lost") return [];
+      const brief = one.abort.reason;
+      if (one.startedAt === null) return [{ brief, text: `${brief}; publish it again`, label: "never started" }];
+      return [{ brief, text: `${brief}; these are the last known results, after ${after(one)}` }];
+    },
+    about: [],
+    warning: true,
+    explains: [...EVERYTHING, "cause"],
+  },
+  {
     topic: "differs from a local run",
     when: "The agents [lack something](../files-and-variables.md) that the test has on your machine.",
     ...decides("test", EXIT.rateNotMet, "incomplete"),

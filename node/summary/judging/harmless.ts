@@ -104,7 +104,19 @@ const lostAgents = ({ agents: { lost } }: Summary) => (lost > 0 ? plain(`${count
 const overload = ({ generator }: Summary) =>
   generator.verdict === "bottleneck" ? plain("the generator was overloaded") : [];
 
+export const JOINED: HarmlessRule = warns(
+  ["joined", "The command found its plan active, or its `--key` used.", "The verdict is that of the existing run."],
+  (_, { hasJoined }) =>
+    hasJoined
+      ? [
+          "this command started no run, and these are the results of one that existed; --queue without --key always starts one",
+        ]
+      : [],
+  "this command joined an existing run",
+);
+
 const OF_THE_TEST: readonly HarmlessRule[] = [
+  JOINED,
   warns(["no quorum", "The run is active, and its agent cannot reach a majority.", NOT_PASSED], warnings.noQuorum, ""),
   warns(["default threshold", "This says how to replace one that was crossed.", NOT_PASSED], defaultHints, ""),
   doubt(

@@ -5,6 +5,7 @@ import type { Finding, Outcome, Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../state.ts";
 import { denialsOf, find, findingsOf, type Found, RULES } from "./findings.ts";
 import { HAPPENED } from "./happened.ts";
+import { JOINED } from "./harmless.ts";
 import { headlineOf, headlineOfPass } from "./headline.ts";
 import type { OfCommand, Weight } from "./rule.ts";
 
@@ -23,6 +24,14 @@ export function withOutcome(summary: Summary, command: OfCommand = {}, rules = R
   const isStopPlanned = command.isStopPlanned === true && summary.state === "stopped";
   const judged: Summary = isStopPlanned ? { ...summary, state: "finished", stoppedByTest: true } : summary;
   return { ...summary, outcome: outcomeFrom(find(judged, { ...command, isStopPlanned }, rules), summary) };
+}
+
+/** Tells a command that the run is not its own. That is no part of the stored verdict, which every command shares. */
+export function asJoined(summary: Summary): Summary {
+  const outcome = judgementOf(summary)!;
+  const [{ finding, clause }] = find(summary, { hasJoined: true }, [JOINED]) as [Found];
+  const told = { headline: `${outcome.headline}; ${clause}`, findings: [...outcome.findings, finding] };
+  return { ...summary, outcome: { ...outcome, ...told } };
 }
 
 function outcomeFrom(all: readonly Found[], summary: Summary): Outcome {

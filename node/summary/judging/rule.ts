@@ -19,6 +19,8 @@ export interface OfCommand {
   readonly unmet?: readonly (Pick<Reason, "text" | "about" | "label"> & { readonly exitCode: number })[];
   /** True if a stop is the usual end of the test, as it is under Locust. The run then counts as finished. */
   readonly isStopPlanned?: boolean;
+  /** True if the command has found the run, and not started it. */
+  readonly hasJoined?: boolean;
 }
 
 /**

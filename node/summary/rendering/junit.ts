@@ -65,7 +65,8 @@ function endCase(summary: Summary, warnings: readonly Warning[]): Case {
   const name = "the run was not ended early";
   if (summary.partial) return { name, failure: textOf(warnings, "partial") };
   if (!hasEnded(summary)) return { name, failure: `it is still ${summary.state}` };
-  const why = summary.abort === undefined ? "" : `; ${textOf(warnings, "not started", "setup failed", "aborted")}`;
+  const why =
+    summary.abort === undefined ? "" : `; ${textOf(warnings, "not started", "setup failed", "aborted", "interrupted")}`;
   const isPlanned = summary.state === "finished" || summary.outcome?.result === "passed";
   return { name, failure: isPlanned ? null : `it was ${summary.state}${why}` };
 }
@@ -87,6 +88,7 @@ const WITH_OWN_CASE = new Set([
   "baseline",
   "rate not met",
   "partial",
+  "interrupted",
   "stopped",
   "stopped at a ceiling",
   "not started",

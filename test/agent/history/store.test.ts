@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Store } from "../../../node/agent/history/store.ts";
@@ -117,4 +117,23 @@ test("a run whose stored comparison is damaged can be read, says so, and is repl
   const store = new Store({ directory: temporaryFolder(), maxRuns: 10, maxBytes: 1e8 }, { warn() {} });
   for (const copy of [copyWith({}), copyWith(judgement), storedRun("a", 1, 200)]) await store.put(copy);
   assert.deepEqual(readStoredRun(await store.read({ run: "a", publishedAtMs: 1 })).judgement, judgement);
+});
+
+test("runs that could not be written are written when the disk takes them again, as far as the limits allow", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
+  const { store, runs, names } = storeIn(undefined, { maxRuns: 2 });
+  writeFileSync(runs, "a file in the place of the folder");
+  for (const bytes of [storedRun("a", 1), storedRun("b", 2, 1), storedRun("c", 3), storedRun("b", 2, 7)])
+    assert.equal(await store.put(bytes), false);
+  nowMs += 5000;
+  assert.equal(await store.writeAgain(), false);
+  rmSync(runs);
+  assert.equal(await store.writeAgain(), false, "a failed disk is not tried again at once");
+  nowMs += 5000;
+  assert.equal(await store.writeAgain(), true);
+  assert.deepEqual(await names(), ["c", "b"]);
+  assert.equal((await store.entries())[1].view.requests, 7);
+  assert.notEqual(await store.disk(), null, "the store takes copies again");
+  assert.equal(await store.writeAgain(), false);
 });

@@ -141,6 +141,17 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await waiting.close();
   });
 
+  it("says that the form has started no run, if the same one is active", async () => {
+    const again = await open(serviceUrl, FULL);
+    await follow(again, "New run");
+    await again.getByLabel("URL", { exact: true }).fill(`${targetUrl}/form`);
+    await again.getByLabel("Run time").fill("300");
+    await press(again, "Start");
+    assert.equal(await runOn(again), first);
+    await again.getByText("No new run was started").waitFor();
+    await again.close();
+  });
+
   it("sets the rate", async () => {
     await page.getByRole("spinbutton", { name: "Iterations per second" }).fill("40");
     await press(page, "Set");
