@@ -21,6 +21,7 @@ type Work = readonly object[] | string | SiteRow;
 
 const FLOWS: Readonly<Record<string, Work>> = {
   bare: [{ get: "/" }],
+  steps: [{ get: "/" }, { get: "/a" }, { get: "/b" }],
   flow: THREE_STEPS,
   script: K6_SOURCES["script-typical"]!,
 };

@@ -43,9 +43,9 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   },
   baseline: {
     positionals: "[DIR]",
-    help: `Compare requests per CPU-second with the checkout in DIR or with the last release, for a bare GET, a
-      three-step flow and a script.
-      --only bare,flow,script  --rounds 5  --seconds 10
+    help: `Compare requests per CPU-second with the checkout in DIR or with the last release, for a bare GET, three
+      of them, a flow with checks and a script.
+      --only bare,steps,flow,script  --rounds 5  --seconds 10
       --only also takes the rows of "site".`,
     load: () => import("./baseline.ts"),
   },
@@ -66,6 +66,11 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     help: `Compare a flow that has a choice, a loop and a condition with the same requests written flat.
       --rounds 5  --seconds 10`,
     load: () => import("./journeys.ts"),
+  },
+  cookies: {
+    help: `Compare a flow whose first response sets a cookie with one that gets none.
+      --rounds 5  --seconds 10`,
+    load: () => import("./cookies.ts"),
   },
   latency: {
     help: `Compare what loadswarm, k6, Locust, Artillery and JMeter add to a target's own percentiles.

@@ -74,7 +74,7 @@ export async function run(args: string[]): Promise<void> {
   const target = await startTarget();
   const costOf = async (root: string, { library, plan }: Workload, size: number): Promise<Cost> => {
     const [keys, expected] = plan(size, folder);
-    const document = { name: "libraries", target: target.url, defaults: { http: { cookies: true } }, ...keys };
+    const document = { name: "libraries", target: target.url, ...keys };
     writeFileSync(join(folder, "plan.json"), JSON.stringify(document));
     const argv = [process.execPath, join(root, "node/main.ts"), "run", "plan.json", "--workers", "1"];
     const env = { LIBRARY: library, NODE_COMPILE_CACHE: join(folder, "cache") };

@@ -159,6 +159,7 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1,
         ${writeRecordedApi(folder)}
         location ${FAILING_PATH} { default_type application/json; return 503 '${FAILURE}'; }
         ${plainSiteOf(folder)}
+        location /login { add_header set-cookie "session=$request_id; Path=/; HttpOnly"; ${response} }
         location /status { stub_status; }
       }
       server {

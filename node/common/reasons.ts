@@ -15,6 +15,7 @@ export const REASON = {
   previousFailed: "not sent, because the previous one failed",
   proxy: "proxy: ",
   unanswered: "still unanswered",
+  withCookies: ", for a request with the target's cookies",
 } as const;
 
 /** Formats the reason for an error that has a code from Node or a server. `codeOfReason` extracts the code again. */

@@ -123,8 +123,8 @@ function scaleArrivals(
   }));
 }
 
-function stretched(durationMs: number, factor: number): number | string {
-  return isForever(durationMs) ? FOREVER : durationMs * factor;
+function stretched(durationMs: number, factor: number): string {
+  return isForever(durationMs) ? FOREVER : formatDuration(durationMs * factor);
 }
 
 /** Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged. */
@@ -156,7 +156,7 @@ function endAfter(document: Document, scenarios: readonly Scenario[], lengthMs: 
     const leftMs = lengthMs - (endMsOf(scenario) - FOREVER_MS);
     if (leftMs <= 0)
       throw usageError(`--duration ends before ${scenario.name} has started or ramped up`, "Give a longer one.");
-    ((written["stages"] as Written[] | undefined)?.at(-1) ?? written)["duration"] = leftMs;
+    ((written["stages"] as Written[] | undefined)?.at(-1) ?? written)["duration"] = formatDuration(leftMs);
   }
 }
 
@@ -175,17 +175,16 @@ function stretchAll(document: Document, scenarios: readonly Scenario[], lengthMs
     const { name, executor } = scenario;
     const written = document.scenarios[name]!;
     const delayMs = delayMsOf(scenario) * factor;
-    if (delayMs > 0) written["startTime"] = delayMs;
+    if (delayMs > 0) written["startTime"] = formatDuration(delayMs);
     if ("curve" in executor) scaleArrivals(written, executor, null, factor);
-    else if (executor.kind === "constant-vus") written["duration"] = executor.durationMs * factor;
+    else if (executor.kind === "constant-vus") written["duration"] = stretched(executor.durationMs, factor);
     else if (executor.kind !== "ramping-vus")
-      written["maxDuration"] = Math.min(
-        executor.maxDurationMs * factor,
-        lengthMs > delayMs ? lengthMs - delayMs : Infinity,
+      written["maxDuration"] = formatDuration(
+        Math.min(executor.maxDurationMs * factor, lengthMs > delayMs ? lengthMs - delayMs : Infinity),
       );
     else
       written["stages"] = executor.stages.map((stage) => ({
-        duration: stage.durationMs * factor,
+        duration: stretched(stage.durationMs, factor),
         target: stage.target,
       }));
   }
@@ -227,7 +226,8 @@ export function overrideIterations(document: Document, plan: Plan, iterations: n
     );
   replaceExecutors(document, scenarios, (weights, i) => {
     const share = divide(iterations, weights)[i]!;
-    const maxDuration = duration ?? document.scenarios[scenarios[i]!.name]!["maxDuration"];
+    const maxDuration =
+      duration === null ? document.scenarios[scenarios[i]!.name]!["maxDuration"] : formatDuration(duration);
     return {
       executor: "shared-iterations",
       vus: Math.min(share, divide(vus, weights)[i]!),

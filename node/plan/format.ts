@@ -17,7 +17,7 @@ export interface Format {
     readonly key: string;
     /** The settings under `key` that may use `{{ env.NAME }}`. */
     readonly settings?: readonly string[];
-    /** The settings under `key` that are durations. A number without a unit gets a warning there. */
+    /** The settings under `key` that are durations. A number without a unit is refused there. */
     readonly durations?: readonly string[];
     /** Converts the settings under `key` into fields of the plan. Called only if the settings are valid. */
     read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<Plan>;

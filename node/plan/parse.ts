@@ -2,6 +2,7 @@
 
 import * as v from "valibot";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
+import { bareDurations } from "./bare-durations.ts";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
 import { type Environment, environmentOf, fillSettings } from "./normalise/environment.ts";
@@ -19,13 +20,15 @@ import { type PlanTool, toolOfDocument } from "./tools.ts";
 import type { Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
-import { bareDurations, leftoverVariables, mistakenBodies, uniqueTags } from "./warnings/written.ts";
+import { leftoverVariables, mistakenBodies, uniqueTags } from "./warnings/written.ts";
 
 export interface ParseOptions extends TargetOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
   readonly file?: string;
   /** The values for `{{ env.NAME }}`. Those that the plan uses become part of its canonical document. */
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** True for the plan of a run that the swarm already has. That may come from 0.10, where a bare number is milliseconds. */
+  readonly isPublished?: boolean;
 }
 
 export type ParsedPlan =
@@ -88,6 +91,8 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   const chosen = chooseTarget(value, format.target === "none" ? {} : options);
   const written = validate(chosen.values, tool, environment);
   if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
+  const bare = format.isGenerated || options.isPublished ? [] : [...bareDurations(written.values, format)];
+  if (bare.length > 0) return failed(bare);
   const moved = format.hasSteps ? retarget(written, chosen.replacement) : null;
   const { plan, values, problems } = moved === null ? written : validate(moved.values, tool, environment);
   if (problems.length > 0) return failed(problems);
@@ -96,15 +101,12 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   if (bytes > LIMITS.textBytes)
     return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
   if (format.isGenerated) return { ok: true, plan, document, warnings: [] };
-  if (!format.hasSteps) {
-    const warnings = [...chosen.warnings, ...bareDurations(values, format)];
-    return { ok: true, plan, document, warnings: toDiagnostics(warnings, locate, "warnings") };
-  }
+  if (!format.hasSteps)
+    return { ok: true, plan, document, warnings: toDiagnostics(chosen.warnings, locate, "warnings") };
   const warnings = [
     ...chosen.warnings,
     ...(moved?.warnings ?? []),
     ...written.warnings,
-    ...bareDurations(written.values, format),
     ...uniqueTags(written.values),
     ...mistakenBodies(written.values),
     ...neverHolding(written.plan),

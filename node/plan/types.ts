@@ -249,7 +249,7 @@ export interface HttpSettings {
   readonly close?: "keep" | "close" | "rst";
   /** The maximum number of redirects that one request follows. Redirects may only lead to targets of the plan. */
   readonly redirects?: number;
-  /** If true, each iteration stores the cookies that it receives and sends them back. */
+  /** Unless this is false, each iteration stores the cookies that it receives and sends them back. */
   readonly cookies?: boolean;
   /** A connection that has been idle for this duration, as written in the plan, is not used again. */
   readonly idleTimeout?: string | number;

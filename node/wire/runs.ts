@@ -185,7 +185,7 @@ function planOf(document: string, hash: string): Plan {
   const known = knownPlans.get(hash)?.deref();
   if (known !== undefined) return known;
   // Only canonical JSON is parsed, so that a peer cannot make this agent spend seconds on a megabyte of YAML.
-  const parsed = parseCanonical(document);
+  const parsed = parseCanonical(document, { isPublished: true });
   if (parsed === null) throw invalid("a plan is not in canonical form");
   if (!parsed.ok) throw new UnknownPlan(`a plan is invalid: ${parsed.faults[0]?.path} ${parsed.faults[0]?.message}`);
   rememberPlan(hash, parsed.plan);

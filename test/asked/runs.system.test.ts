@@ -107,7 +107,8 @@ describe("a request for a run", { concurrency: 2 }, () => {
       await until("the agents have ended", () => agents.every(({ alive }) => !alive), 60_000);
 
       await start();
-      const listed = async () => new Map((await call("runs")).runs.map(({ run, outcome }) => [run, outcome.text]));
+      const listed = async () =>
+        new Map((await call("runs?stored=true")).runs.map(({ run, outcome }) => [run, outcome.text]));
       await until("both are listed", async () => (await listed()).size === 2, 60_000);
       assert.deepEqual(
         await listed(),
@@ -134,7 +135,7 @@ it("stop --all ends a full queue, and every agent confirms it", async (t) => {
   const { code, stdout, stderr } = await cli("stop", "--all");
   assert.deepEqual([code, stdout.split(",").length], [0, MAX_ACTIVE_RUNS], stderr);
   const areStored = async () =>
-    (await call("runs?limit=200")).runs.filter(({ stored }) => stored).length === MAX_ACTIVE_RUNS;
+    (await call("runs?limit=200&stored=true")).runs.filter(({ stored }) => stored).length === MAX_ACTIVE_RUNS;
   await until("all are stored", areStored, 60_000);
   assert.deepEqual(new Set(paths), new Set(["/run0"]));
 });

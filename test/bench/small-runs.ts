@@ -31,6 +31,7 @@ export const SMALL_RUNS = {
     "baseline --only bare": "bare # (#–#) x the baseline's",
     "packages --only plain": "no packages # (#–#) x the last release",
     journeys: "The nested flow keeps # of",
+    cookies: "three steps keep # (#–#) of",
     traces: "A traced request costs # x",
     steady: "in the access log #…cost # requests/CPU-s",
     think: "A script: # requests…http_req_receiving # # # #",

@@ -58,7 +58,7 @@ for (const [step, key, message] of [
 test("warnings point into nested steps", () => {
   const { warnings } = parsePlan(
     nested(
-      "{ get: /, timeout: 3 }",
+      '{ post: /, body: "@a.png" }',
       "{ head: /, expect: { body: a } }",
       "get: /$TOKEN",
       '{ get: /, tags: { a: "{{ uuid() }}" } }',

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { peakVus } from "../../node/engine/threads/vu-limit.ts";
+import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/bare-durations.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { DURATION_PATTERN } from "../../node/plan/syntax/units.ts";
-import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/warnings/written.ts";
 import { TOOLS } from "../../node/tools/table.ts";
 import { flow, plan } from "./plan-text.ts";
 
@@ -21,9 +21,6 @@ const TWO = { target: ["http://127.0.0.1:1", "http://127.0.0.1:2"] };
 const BASE = { target: "http://127.0.0.1:1/api" };
 
 const WARNED: readonly (readonly [string, RegExp, ParseOptions?])[] = [
-  [plan({}, { start: { delay: 5 } }), /^start\.delay: has no unit, so it means 5 ms; write 5s/],
-  [flow({ get: "/", expect: { maxDuration: 200 } }), /expect\.maxDuration: has no unit/],
-  [thresholds("http_reqs", { threshold: "count>0", abortOnFail: true, delayAbortEval: 10 }), /Eval: has no unit/],
   [flow({ post: "/", json: { a: ["${PASSWORD:-hidden}"] } }), /json\.a\[0\]: has \$\{PASSWORD\}, which/],
   [flow({ post: "/", form: { "${FIELD}": 1 } }), /has \$\{FIELD\}/],
   [flow({ get: "/${__ENV.ID}" }), /has \$\{__ENV\.ID\}/],
@@ -72,6 +69,28 @@ test("plans that mean what they say get no warning", () => {
     assert.deepEqual(warningsOf(text), [], text);
   assert.deepEqual(warningsOf(plan({}), { defaultTarget: "http://127.0.0.1:8080/" }), []);
   assert.deepEqual(warningsOf(plan({}, { target: "http://${HOST}" }), { target: "http://127.0.0.1:1" }), []);
+});
+
+test("a duration without a unit is refused, except in the plan of a run that the swarm already has", () => {
+  for (const [text, path] of [
+    [plan({}, { start: { delay: 5 } }), "start.delay"],
+    [plan({ gracefulStop: "5" }), "scenarios.a.gracefulStop"],
+    [
+      flow({ if: "true", flow: [{ get: "/", expect: { maxDuration: 5 } }] }),
+      "scenarios.a.flow[0].flow[0].expect.maxDuration",
+    ],
+    [
+      thresholds("http_reqs", { threshold: "count>0", abortOnFail: true, delayAbortEval: 5 }),
+      "thresholds.http_reqs[0].delayAbortEval",
+    ],
+  ]) {
+    assert.deepEqual(
+      parsePlan(text).faults.map((one) => [one.path, one.message]),
+      [[path, "must have a unit: 5s or 5ms"]],
+    );
+    const { document } = parsePlan(text, { isPublished: true });
+    assert.deepEqual([parsePlan(document).ok, parsePlan(document, { isPublished: true }).ok], [false, true]);
+  }
 });
 
 test("every key of the schema that accepts a bare duration is searched for one", () => {

@@ -11,9 +11,10 @@ const namesOf = (options: readonly OptionSpec[]): string[] => options.map(({ nam
 export const TOPICS: Readonly<Record<string, { readonly summary: string; readonly flags: readonly string[] }>> = {
   url: {
     summary: "more ways to load a URL, a socket or a broker",
-    flags: "body-file http2 disable-keepalive payload-size rate-per-connection subscribers ack username password".split(
-      " ",
-    ),
+    flags:
+      "body-file expect-status http2 disable-keepalive payload-size rate-per-connection subscribers ack username password".split(
+        " ",
+      ),
   },
   sending: {
     summary: "where requests go, from where, and how late",

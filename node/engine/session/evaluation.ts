@@ -38,10 +38,9 @@ export interface Evaluation {
   readonly needsHeaders: boolean;
   /** If true, `evaluate` is called even if there is no check and no capture. */
   readonly watchesOutcome?: boolean;
-  /**
-   * Returns true if a complete response counts as a success. The step's status checks decide; without any, the status
-   * must be below 400.
-   */
+  /** If true, the reason of a failure says so if cookies may have caused it, because the test has not asked for them. */
+  readonly notesCookies?: boolean;
+  /** Returns true if a complete response counts as a success. */
   isExpected(exchange: Exchange): boolean;
   evaluate(exchange: Exchange, sink: EvaluationSink): void;
   /** Returns true if a message passes the step's `awaited` tests. Nothing is recorded. */

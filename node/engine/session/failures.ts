@@ -1,10 +1,13 @@
 // Records why the requests, checks and captures of one step fail. Text is masked and sampled only for the first failure
 // of its kind, so a run in which everything fails is about as fast as any other.
 
+import { REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { FAILURES, type IterationFailure, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
+import { isRedirect } from "../../protocols/http/redirect.ts";
+import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
@@ -49,8 +52,9 @@ export class StepFailures {
 
   /** Counts a request that ended with an error or an unexpected status. */
   request(request: PreparedRequest, exchange: Exchange): void {
-    const slot = this.#slotOf(exchange.status, exchange.error ?? "status", exchange.reason(), request);
-    if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
+    const note = this.#evaluation.notesCookies && mayBeForCookies(request, exchange) ? REASON.withCookies : "";
+    const slot = this.#slotOf(exchange.status, exchange.error ?? "status", exchange.reason() + note, request);
+    if (this.#count(slot, exchange)) this.#sample(slot, locationTextOf(exchange) ?? bodyTextOf(exchange), request);
   }
 
   errorEvent(request: PreparedRequest, reason: string): void {
@@ -144,4 +148,16 @@ export class StepFailures {
       "failures",
     );
   }
+}
+
+/** A target refuses cookies with these statuses, for example because a session needs a CSRF token. */
+function mayBeForCookies(request: PreparedRequest, { status }: Exchange): boolean {
+  if (status !== 400 && status !== 403 && status !== 431) return false;
+  return (request.cookies?.headerFor(siteUrlOf(request)) ?? null) !== null;
+}
+
+/** Leaves out the query, in which a login passes its codes. */
+function locationTextOf(exchange: Exchange): string | undefined {
+  const location = isRedirect(exchange) ? exchange.header("location") : null;
+  return location === null ? undefined : `location: ${location.split(/[?#]/, 1)[0]}`;
 }

@@ -1,9 +1,8 @@
 // A session is the only way for a VU to send. It checks the target and the agent's permission to send (the lease),
-// keeps the cookies and the requests in flight, and records what happens.
+// keeps the requests in flight, and records what happens.
 
 import type { ErrorKind } from "../../metrics/results.ts";
-import type { Cookies, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
-import { CookieJar } from "../../protocols/http/cookies.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
@@ -31,10 +30,8 @@ export class Session implements CallOwner {
   readonly vu: number;
   readonly mark: number;
   readonly #scenarioKey: string;
-  readonly #trustsLoopback: boolean;
   #calls: SessionCall[] = [];
   #measured: Set<MeasuredCall> | null = null;
-  #cookies: CookieJar | null = null;
   #startMs = Number.NaN;
   #excludedMs = 0;
   /** This is the intended start of the iteration. It is NaN in the closed model, which has no schedule. */
@@ -45,19 +42,12 @@ export class Session implements CallOwner {
    */
   #isFirstRequest = false;
 
-  /** `trustsLoopback` is passed on to the `CookieJar`. */
-  constructor(context: SessionContext, vu: number, trustsLoopback = true) {
-    this.#trustsLoopback = trustsLoopback;
+  constructor(context: SessionContext, vu: number) {
     this.context = context;
     this.vu = vu;
     this.mark = markOf(context.run);
     this.#scenarioKey = scenarioKeyOf(context);
     if (context.resources !== undefined) context.arena.series.conceal(concealedOf(context.resources));
-  }
-
-  /** The cookie jar, which is empty at the start of each iteration. A request opts in by setting its `cookies` to it. */
-  get cookies(): Cookies {
-    return (this.#cookies ??= new CookieJar(this.#trustsLoopback));
   }
 
   get isMeasuring(): boolean {
@@ -76,7 +66,6 @@ export class Session implements CallOwner {
     this.#excludedMs = 0;
     this.#intendedMs = intendedMs ?? Number.NaN;
     this.#isFirstRequest = true;
-    this.#cookies = null;
     pulse();
     arena.started(scenario, intervalOf(startMs), intendedMs === null ? null : startMs - intendedMs);
   }

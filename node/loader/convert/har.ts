@@ -112,7 +112,7 @@ export function convertHar(text: string, file: string, name: string, options: Ha
   });
   for (const [i, { captures }] of kept.entries()) Object.assign(steps[i]!, filled("capture", captures));
   const usesHttp2 = kept.some(({ request }) => /^(?:h|http\/)[23]/i.test(request.httpVersion));
-  const http = { cookies: true, pool: "per-iteration", ...(usesHttp2 ? { version: "auto" } : {}) };
+  const http = { pool: "per-iteration", ...(usesHttp2 ? { version: "auto" } : {}) };
   const plan = planOfSteps(
     name,
     kept.map(({ url }) => url!),

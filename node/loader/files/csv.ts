@@ -1,15 +1,14 @@
 // Parses CSV files into data tables, in the dialects that people and spreadsheets write.
 
-import { TableWriter } from "../../engine/data/packed-table.ts";
+import { PackedTable, TableWriter } from "../../engine/data/packed-table.ts";
 import type { DataTable } from "../../plan/types.ts";
 import { fieldNames, findHeader } from "./csv-header.ts";
 import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";
 import { CsvScanner } from "./csv-scanner.ts";
+import { endsWithTotals, firstRowOfUnits } from "./other-rows.ts";
 import { type ReadTable, unpacked } from "./read-table.ts";
 
-const NUMBER = /^[+-]?[.,]?\d[\d.,]*(e[+-]?\d+)?$/i;
-/** A column with fewer numbers than this is not taken for one of numbers. */
-const MIN_NUMBERS = 2;
+const NO_DATA = "which would be sent like the others; delete it, or if it is data, move it between other rows";
 
 export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
@@ -33,9 +32,10 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   scanner.next();
   const fields = fieldNames(scanner.spans.slice(0, shape.width).map((span) => scanner.valueOf(span)));
   const writer = new TableWriter();
-  const units = new UnitsRow(shape.width);
+  let [firstLine, lastLine] = [0, 0];
   while (scanner.next()) {
-    units.add(scanner);
+    lastLine = scanner.line;
+    firstLine ||= lastLine;
     for (let i = 0; i < shape.width; i++) {
       const span = scanner.spans[i]!;
       if (span.hasEscapes) writer.addText(scanner.valueOf(span));
@@ -44,38 +44,12 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
     }
     writer.endRow();
   }
-  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true, unitsLine: units.line };
-}
-
-/** Finds out whether the first row alone has text in columns of numbers, as a row of units has. */
-class UnitsRow {
-  readonly #width: number;
-  #line = 0;
-  /** The columns that have text in the first row and none since, each with its count of numbers. */
-  readonly #numbers = new Map<number, number>();
-  #hasNumber = false;
-
-  constructor(width: number) {
-    this.#width = width;
-  }
-
-  get line(): number | undefined {
-    return !this.#hasNumber && this.#numbers.values().some((count) => count >= MIN_NUMBERS) ? this.#line : undefined;
-  }
-
-  add(scanner: CsvScanner): void {
-    const isFirst = this.#line === 0;
-    if (isFirst) this.#line = scanner.line;
-    else if (this.#hasNumber) return;
-    for (const column of isFirst ? Array(this.#width).keys() : this.#numbers.keys()) {
-      const cell = scanner.valueOf(scanner.spans[column]!).trim();
-      if (cell === "") continue;
-      if (isFirst && NUMBER.test(cell)) this.#hasNumber = true;
-      else if (isFirst) this.#numbers.set(column, 0);
-      else if (NUMBER.test(cell)) this.#numbers.set(column, this.#numbers.get(column)! + 1);
-      else this.#numbers.delete(column);
-    }
-  }
+  const [{ rowCount }, bytes] = [writer, writer.finish()];
+  const rows = { table: new PackedTable(bytes.buffer), rowCount, width: shape.width };
+  const units = firstRowOfUnits(rows);
+  if (units === "certain") return { ok: false, line: firstLine, message: `is a row of units, ${NO_DATA}` };
+  if (endsWithTotals(rows)) return { ok: false, line: lastLine, message: `is a row of totals, ${NO_DATA}` };
+  return { ok: true, fields, rowCount, bytes, isText: true, unitsLine: units === null ? undefined : firstLine };
 }
 
 /** Finds the number of columns, and the rows whose number of cells differs from it. */

@@ -99,6 +99,7 @@ export const HINTS_FOR_FILES: ReadonlyMap<string, string> = new Map([
   ["no-connection-reuse", CLOSING_HINT],
   ["requests", COUNT_HINT],
   ["iterations", COUNT_HINT],
+  ["expect-status", "In a plan, give the step expect: { status: CODE }."],
   ["header", "Set the header in the test itself. In a plan, write headers under defaults."],
 ]);
 

@@ -48,6 +48,7 @@ export const REQUEST = [
   flag("body", "string", "TEXT", "request body, as a template; JSON is sent as application/json"),
   flag("body-file", "string", "FILE", "send the bytes of this file as the body"),
   flag("timeout", "duration", "TIME", "time limit of one request (default: 30s)", { min: 1 }),
+  flag("expect-status", "integer", "CODE", "the only status that is a success, such as 302", { min: 100, max: 599 }),
   toggle("http2", "use HTTP/2"),
   toggle("disable-keepalive", "open a connection for each request"),
   flag("payload-size", "size", "BYTES", "size of each generated HTTP body or message (default: 128 for a message)", {

@@ -59,10 +59,9 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
   );
   const phases = { ...setup.steps, ...renew.steps, ...phaseOf("teardown", document, shared).steps };
   if ([...PHASES, "scenarios"].every((key) => plan.isValid([key]))) defaults.check(plan.problems);
-  // Setup and teardown keep cookies by default, as vuSetup does, so that a login applies to the steps after it.
   return {
     scenarios,
-    phases: Object.keys(phases).length === 0 ? {} : { ...phases, phaseHttp: { cookies: true, ...http } },
+    phases: Object.keys(phases).length === 0 ? {} : { ...phases, ...(http && { phaseHttp: http }) },
   };
 }
 
@@ -128,14 +127,8 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
       path: [...path, "flow"],
       message: "must have at least one request: pauses alone generate no load",
     });
-  const own = (scenario["http"] as HttpSettings | undefined) ?? shared.http;
-  const setsCookies = checkCookies(
-    [...vuSetup, ...flow],
-    own,
-    scenario["http"] === undefined ? ["defaults"] : path,
-    context,
-  );
-  const http = setsCookies || requestsIn(vuSetup).length > 0 ? { cookies: true, ...own } : own;
+  const http = (scenario["http"] as HttpSettings | undefined) ?? shared.http;
+  checkCookies([...vuSetup, ...flow], http, scenario["http"] === undefined ? ["defaults"] : path, context);
   const tables = takeUniqueTables(data, context.variables);
   const vuTables = readByVu.filter((name) => !tables.includes(name));
   return {
@@ -156,17 +149,16 @@ function takeUniqueTables(data: Plan["data"], variables: KnownVariables): string
   return tables.map(([name]) => name);
 }
 
-/** Returns true if a step sets cookies, and adds a problem if the settings at `path` forbid that. */
+/** Adds a problem if a step sets cookies, and the settings at `path` forbid that. */
 function checkCookies(
   steps: readonly Step[],
   http: HttpSettings | undefined,
   path: Path,
   { problems }: FlowContext,
-): boolean {
+): void {
   const step = requestsIn(steps).find(({ cookies }) => cookies !== undefined);
   if (step !== undefined && http?.cookies === false) {
     const message = `is false, but the step ${step.name} has cookies; remove one of them, or send a cookie header instead`;
     problems.push({ path: [...path, "http", "cookies"], message });
   }
-  return step !== undefined;
 }

@@ -109,14 +109,12 @@ const ENTRIES = {
   redirects: optional(
     integer(
       "The maximum number of redirects that a request follows, and only to targets of the plan. A request that needs " +
-        "more fails. Default: `0`, which makes a redirect the response.",
+        "more fails. Default: `0`. A redirect that is not followed fails, unless `expect.status` lists it.",
       0,
       MAX_REDIRECTS,
     ),
   ),
-  cookies: optional(
-    flag("If true, each iteration stores the cookies that it receives and sends them back. Default: `false`."),
-  ),
+  cookies: optional(flag("If false, an iteration does not send back the cookies that it receives. Default: `true`.")),
   secureLoopback: optional(
     flag("If false, `Secure` cookies need TLS even for `localhost` and loopback addresses. Default: `true`."),
   ),

@@ -82,7 +82,7 @@ export function readPerSecond(input: unknown, timeUnitMs: number): Read<number> 
 /** Formats milliseconds as compact text, such as `1m30s`, that `readDuration` reads back as the same number. */
 export function formatDuration(ms: number): string {
   if (isForever(ms)) return FOREVER;
-  if (ms < 1000) return ms === 0 ? "0s" : `${ms}ms`;
+  if (ms < 1000) return ms === 0 ? "0s" : `${wholeMicroseconds(ms)}ms`;
   let rest = wholeMicroseconds(ms);
   let text = "";
   for (const unit of ["d", "h", "m"] as const) {

@@ -1,55 +1,20 @@
-// Warns about values that are valid but were probably written by mistake: durations without a unit, tags that
+// Warns about values that are valid but were probably written by mistake: tags that
 // never repeat, bodies in the syntax of other tools, and environment variables that were not substituted.
 
-import type { Format } from "../format.ts";
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import type { Values } from "../syntax/is-map.ts";
 import { NESTED_FLOWS, PHASES, SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
 
-/** The places of a plan that hold a duration and accept a bare number. `*` stands for any key or index. */
-export const DURATION_PATHS: readonly string[] = [
-  "warmUp",
-  "renewEvery",
-  "start.delay",
-  "scenarios.*.startTime",
-  "scenarios.*.gracefulStop",
-  "scenarios.*.gracefulRampDown",
-  "scenarios.*.timeUnit",
-  "scenarios.*.duration",
-  "scenarios.*.maxDuration",
-  "scenarios.*.stages.*.duration",
-  "scenarios.*.http.idleTimeout",
-  "scenarios.*.pacing",
-  "scenarios.*.lateLimit",
-  "scenarios.*.defaults.timeout",
-  "defaults.timeout",
-  "observe.interval",
-  "thresholds.*.*.delayAbortEval",
-  "thresholds.*.*.window",
-];
-
-/** The paths within a step, at any nesting depth, that hold a duration and accept a bare number. */
-export const STEP_DURATION_PATHS: readonly string[] = [
-  "timeout",
-  "expect.maxDuration",
-  "until.duration",
-  "stream.interval",
-  "stream.duration",
-];
-
-function* matching(document: Values, ofPlan: readonly string[], ofStep: readonly string[]): Generator<[Path, unknown]> {
+/** Finds the values at these paths of a plan, and of each of its steps. `*` stands for any key or index. */
+export function* matching(
+  document: Values,
+  ofPlan: readonly string[],
+  ofStep: readonly string[],
+): Generator<[Path, unknown]> {
   for (const pattern of ofPlan) yield* valuesAt(document, pattern.split("."), []);
   for (const [path, step] of writtenSteps(document))
     for (const pattern of ofStep) yield* valuesAt(step, pattern.split("."), path);
-}
-
-export function* bareDurations(document: Values, { own }: Format): Generator<Problem> {
-  const paths = [...DURATION_PATHS, ...(own?.durations ?? []).map((key) => `${own!.key}.${key}`)];
-  for (const [path, value] of matching(document, paths, STEP_DURATION_PATHS)) {
-    if (typeof value !== "number" || value === 0) continue;
-    yield { path, message: `has no unit, so it means ${value} ms; write ${value}s for seconds, or ${value}ms` };
-  }
 }
 
 /** Matches the built-in variables and functions that give a new value in every iteration. */

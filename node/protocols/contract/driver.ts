@@ -84,7 +84,7 @@ export interface PreparedRequest {
   readonly borrowsBody?: boolean;
   /** If true, the response body may be read much later, and the driver may move it to `Exchange.bodyText`. */
   readonly compactsBody?: boolean;
-  /** If false, the response headers will not be read, so the driver need not keep them. */
+  /** If false, the driver need keep the response headers only if they set a cookie, or if the status is 300 or above. */
   readonly keepHeaders?: boolean;
   /** The same object for all requests of one step. Drivers use it as the key for caching per-step data. */
   readonly step?: object;

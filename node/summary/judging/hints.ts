@@ -2,6 +2,7 @@
 
 import { REASON } from "../../common/reasons.ts";
 import type { Failure, Summary } from "../../core/summary-type.ts";
+import { isRedirect } from "../../protocols/http/redirect.ts";
 import { QUEUE_ADVICE, takerText } from "../other-runs.ts";
 import { sentence } from "../words.ts";
 import { isHeldUpByTarget } from "./happened.ts";
@@ -14,6 +15,11 @@ const BROKER_CREDENTIALS = "The broker rejects the credentials. Check the user n
 
 /** Hints that are chosen by the failure's kind and the text of its reason. The first match wins. */
 const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hint: string])[] = [
+  [
+    /^status$/,
+    REASON.withCookies,
+    "A plan sends back the cookies that it gets. The target may then want a CSRF token. To send none, give the scenario `http: { cookies: false }`.",
+  ],
   [
     /^tls$/,
     /ALTNAME|altnames|HOSTNAME_MISMATCH/i,
@@ -202,6 +208,10 @@ const BY_STATUS: Readonly<Record<number, string>> = {
   504: PROXY,
 };
 
+const redirectHint = (status: number): string =>
+  "The target redirects, as it does to a login. To follow it, give the step `redirects: 5`. " +
+  `If that is the right answer, give it \`expect: { status: ${status} }\`, or a URL --expect-status ${status}.`;
+
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause, summary?: Summary): string | null {
   const taker = kind === "generator" && summary !== undefined ? takerText(summary, "limit") : null;
@@ -215,6 +225,7 @@ export function hintFor({ kind, status, reason }: Cause, summary?: Summary): str
   const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
   if (match !== undefined) return match[2];
   if (kind === "status" && status === 401 && summary?.renewals !== undefined) return DESPITE_RENEWAL;
+  if (kind === "status" && isRedirect({ status }) && summary?.hasCode !== true) return redirectHint(status);
   if (kind === "status") return BY_STATUS[status] ?? null;
   if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
   const advice = adviceFor(kind);

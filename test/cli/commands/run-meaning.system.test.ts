@@ -156,7 +156,7 @@ test("credentials reach the target, but no report, log or metric label", async (
   assert.doesNotMatch(JSON.stringify(shown), /SECRET/);
 });
 
-test("a bare duration runs as milliseconds, and it and too many VUs are announced before the start", async (t) => {
+test("a duration without a unit is refused, and too many VUs are announced before the start", async (t) => {
   const { url, received } = await recorder(t);
   const plan = file(
     "bare.yaml",
@@ -166,11 +166,9 @@ scenarios:
   s: { executor: constant-arrival-rate, rate: 5, duration: 3, lateLimit: 10s, flow: [{ get: /x }] }
 `,
   );
-  const { err } = await run(plan);
-  assert.deepEqual(received, ["/x"]);
-  assert.match(err, /^warning: .*bare\.yaml:4:60 scenarios\.s\.duration: has no unit, so it means 3 ms; write 3s /);
-  const { warnings } = JSON.parse((await runCli(["validate", plan, "--json"])).out);
-  assert.deepEqual([warnings.length, warnings[0].line, warnings[0].column], [1, 4, 60]);
+  const { code, err } = await run(plan);
+  assert.equal(code, 104);
+  assert.match(err, /bare\.yaml:4:60 scenarios\.s\.duration: must have a unit: 3s or 3ms/);
 
   const crowd = planFile([{ get: "/" }], { target: url }, { vus: 100_000, iterations: 100_000 });
   assert.match((await runCli(["validate", crowd])).out, /needs at least 10 load threads/);
@@ -180,7 +178,7 @@ scenarios:
     refused.err,
     /^warning: the plan runs up to 100,000 VUs at once, but 6 load threads hold at most 60,000/,
   );
-  assert.deepEqual([refused.code, received], [104, ["/x"]]);
+  assert.deepEqual([refused.code, received], [104, []]);
 });
 
 const PROTO = `syntax = "proto3"; package t; service S { rpc Echo (M) returns (M); }

@@ -183,7 +183,7 @@ test("a first row that alone has text in columns of numbers is sent, with a warn
       { data: { t: { csv: "units.csv" } } },
       { get: "/{{ weight }}" },
     );
-  const { warnings, plan } = loadRows(",kg,EUR\ntea,0.5,3\nrice,,4\noil,-1e3,12");
+  const { warnings, plan } = loadRows("salt,some,free\ntea,0.5,3\nrice,,4\noil,-1e3,12");
   assert.deepEqual([warnings.length, plan.data.t.rows.length], [1, 4]);
   assert.match(warnings[0].message, /units\.csv:3 alone has text/);
   for (const rows of ["tea,1,3\nrice,2,4\noil,3,5", "tea,n/a,3\nrice,2,4\noil,3,5", "a,kg,x\nb,2,y\nc,g,z\nd,3,z"])

@@ -21,6 +21,8 @@ export interface Carrier {
   takenBytes?(): number;
 }
 
+const NO_VALUES: readonly string[] = [];
+
 export class Http1Call extends HttpCall implements ResponseSink {
   readonly message: Message;
   carrier: Carrier | null = null;
@@ -28,6 +30,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   isWritten = false;
   #head = "";
   #sharedHead: SharedHead | null = null;
+  #setsCookies = false;
 
   constructor(request: PreparedRequest, message: Message, sink: Sink, deadlines: Deadlines, startMs?: number) {
     super(request, sink, deadlines, startMs);
@@ -43,6 +46,8 @@ export class Http1Call extends HttpCall implements ResponseSink {
   }
 
   override values(name: string): readonly string[] {
+    // Every response is asked for its cookies, and most have none.
+    if (name === "set-cookie" && !this.#setsCookies) return NO_VALUES;
     const shared = this.#sharedHead;
     return shared === null || name === "content-length" ? valuesOf(this.#head, name) : shared.valuesOf(name);
   }
@@ -69,6 +74,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     this.status = parser.status;
     this.#head = parser.head;
     this.#sharedHead = parser.sharedHead;
+    this.#setsCookies = parser.setsCookies;
     if (this.request.onHead === undefined || !this.isStreamed) return parser.length <= this.maxBodyBytes;
     this.request.onHead(this);
     return true;

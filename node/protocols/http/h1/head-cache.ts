@@ -4,7 +4,7 @@
 import { isDigit } from "../grammar.ts";
 import { SharedHead } from "./head-text.ts";
 
-/** The parts of a response head that determine message framing and connection reuse. */
+/** The parts of a response head that determine message framing and connection reuse, and whether its text is kept. */
 export interface HeadFacts {
   status: number;
   /** The minor HTTP version: 0 for HTTP/1.0 and 1 for HTTP/1.1. */
@@ -17,6 +17,7 @@ export interface HeadFacts {
   persists: boolean;
   /** The value of `keep-alive: timeout=…`, or -1 if there is none. */
   keepAliveSeconds: number;
+  setsCookies: boolean;
 }
 
 /** A response head longer than this is not cached. */
@@ -34,6 +35,7 @@ function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.closes = from.closes;
   to.persists = from.persists;
   to.keepAliveSeconds = from.keepAliveSeconds;
+  to.setsCookies = from.setsCookies;
 }
 
 /** One cache serves all connections to an origin. */
@@ -45,6 +47,7 @@ export class HeadCache implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
+  setsCookies = false;
   /** Flips between 0 and 1 on every cache hit, so a caller can detect a hit by comparing it before and after. */
   hitParity = 0;
   readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);

@@ -48,12 +48,15 @@ const CONNECTION = 3;
 const KEEP_ALIVE = 4;
 /** The value of `#field` before the first header has been read. */
 const NONE = 5;
+/** This header is only noted, and is parsed like any other. */
+const SET_COOKIE = 6;
 
 const NAMES: readonly (readonly [Buffer, number])[] = [
   [Buffer.from("content-length"), CONTENT_LENGTH],
   [Buffer.from("transfer-encoding"), TRANSFER_ENCODING],
   [Buffer.from("connection"), CONNECTION],
   [Buffer.from("keep-alive"), KEEP_ALIVE],
+  [Buffer.from("set-cookie"), SET_COOKIE],
 ];
 const RESEMBLES_INTERPRETED = /content-length|transfer-encoding|connection|keep-alive/i;
 const PERSISTENT = Buffer.from("keep-alive");
@@ -91,6 +94,7 @@ export class HeadParser implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
+  setsCookies = false;
   parseError: ParseError | null = null;
   #state = STATUS_LINE;
   #isTrailer = false;
@@ -126,6 +130,7 @@ export class HeadParser implements HeadFacts {
     this.closes = false;
     this.persists = false;
     this.keepAliveSeconds = -1;
+    this.setsCookies = false;
     this.parseError = null;
     this.#partial = "";
     if (!isAfterInterim) this.#sizeBytes = 0;
@@ -284,6 +289,10 @@ export class HeadParser implements HeadFacts {
   /** Starts a header's value, and rejects a framing header that conflicts with another or appears in a trailer. */
   #beginValue(at: number): number {
     this.#state = VALUE_START;
+    if (this.#field === SET_COOKIE) {
+      this.setsCookies = true;
+      this.#field = OTHER;
+    }
     if (this.#field !== CONTENT_LENGTH && this.#field !== TRANSFER_ENCODING) return at;
     if (this.#isTrailer) return this.#fail("framing in trailer", at);
     const isLength = this.#field === CONTENT_LENGTH;

@@ -1,6 +1,5 @@
 // Parses HTTP/1.1 responses (head, body in any framing, and trailers) from input that may be split at any byte.
 
-import { FIRST_SAMPLED_STATUS } from "../response-text.ts";
 import { ChunkParser } from "./chunks.ts";
 import type { HeadCache } from "./head-cache.ts";
 import type { SharedHead } from "./head-text.ts";
@@ -23,6 +22,7 @@ const END = 5;
 const STOPPED = 6;
 
 const SWITCHING_PROTOCOLS = 101;
+const FIRST_REDIRECT = 300;
 
 export class ResponseParser {
   /** The reason why the response is malformed, if it is. The connection then cannot be reused. */
@@ -59,6 +59,10 @@ export class ResponseParser {
   /** The target's keep-alive timeout in seconds, or -1 if it announced none. */
   get keepAliveSeconds(): number {
     return this.#head.keepAliveSeconds;
+  }
+
+  get setsCookies(): boolean {
+    return this.#head.setsCookies;
   }
 
   /** True if parsing stopped because a method of the `ResponseSink` returned false. */
@@ -135,8 +139,10 @@ export class ResponseParser {
     const cache = this.#cache;
     const { hitParity } = cache;
     const end = this.#head.parse(bytes, from, to);
-    // Always keep the head of an error response, because its body is decoded by `content-encoding` for the report.
-    const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
+    // A report shows the location of a redirect, and decodes the body of an error by `content-encoding`. If a head comes in
+    // parts, a later one may set a cookie.
+    const { status, setsCookies, isDone } = this.#head;
+    const isKept = this.#keepsHead || status >= FIRST_REDIRECT || setsCookies || !isDone || this.head !== "";
     const isCached = cache.hitParity !== hitParity;
     if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
     this.sharedHead = isKept && isCached ? cache.sharedHead : null;

@@ -10,6 +10,7 @@ import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import { BoundRequest } from "./bound-request.ts";
 import type { Flow } from "./flow.ts";
 import type { Instruction } from "./instructions.ts";
+import { SharedAttempts } from "./setup-backoff.ts";
 
 export interface FlowOptions {
   /** If true, think steps take no time. */
@@ -31,6 +32,8 @@ export class BoundFlow {
   readonly lastingCount: number;
   readonly options: FlowOptions;
   readonly trustsLoopback: boolean;
+  /** It is null unless the scenario has an arrival rate. */
+  readonly setupAttempts: SharedAttempts | null;
   readonly #scenario: string;
   readonly #context: SessionContext;
   readonly #failures = new Map<string, StepFailures>();
@@ -49,6 +52,7 @@ export class BoundFlow {
     this.lastingCount = flow.lastingCount;
     this.options = options;
     this.trustsLoopback = flow.scenario.http?.secureLoopback ?? true;
+    this.setupAttempts = "curve" in flow.scenario.executor ? new SharedAttempts() : null;
     this.#scenario = flow.scenario.name;
     this.#context = context;
     const key = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.#scenario }));

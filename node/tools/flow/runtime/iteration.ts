@@ -7,6 +7,7 @@ import type { Cookies } from "../../../protocols/contract/driver.ts";
 import { CookieJar } from "../../../protocols/http/cookies.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { BoundFlow, Failure } from "./bound-flow.ts";
+import { delayMsAfter } from "./setup-backoff.ts";
 import { type Shared, Strand } from "./strand.ts";
 
 /** What a VU keeps from one iteration to the next. */
@@ -15,11 +16,20 @@ export interface VuState {
   readonly slots: unknown[];
   /** True once the VU has completed `vuSetup`, or if the scenario has no `vuSetup`. */
   isReady: boolean;
+  /** How often `vuSetup` has failed, and the monotonic time before which it is not tried again. */
+  setupFailures: number;
+  retryAtMs: number;
   /** What `slots` began with, or got from the latest renewal of the setup. */
   initialSlots: readonly unknown[];
   /** The VU's cookie jar, used only if the scenario has `vuSetup`. Otherwise each iteration has its own jar. */
-  cookies: Cookies | null;
+  jar: Cookies | undefined;
 }
+
+const NOT_TRIED: Failure = {
+  kind: "iteration_failed",
+  step: "vuSetup",
+  reason: "not tried this time, because it has failed for every VU",
+};
 
 /**
  * One run through a scenario's steps. A failed request ends the iteration only if the step says so, as with `failOn`.
@@ -34,6 +44,7 @@ export class FlowIteration implements Iteration, Shared {
   isStopping = false;
   /** The iteration's first failure, or null. */
   failure: Failure | null = null;
+  jar: Cookies | undefined;
   readonly k: number;
   readonly row: number;
   readonly vu: number;
@@ -51,6 +62,7 @@ export class FlowIteration implements Iteration, Shared {
     this.vu = state.session.vu;
     this.slots = state.slots;
     this.session = state.session;
+    this.jar = state.jar;
     this.#flow = flow;
     this.#state = state;
     this.#onEnd = onEnd;
@@ -69,14 +81,21 @@ export class FlowIteration implements Iteration, Shared {
     return this.#flow.options.skipsThinking === true;
   }
 
-  get cookies(): Cookies {
-    return this.#flow.start === 0
-      ? this.session.cookies
-      : (this.#state.cookies ??= new CookieJar(this.#flow.trustsLoopback));
+  get isJarOfVu(): boolean {
+    return this.#flow.start > 0;
+  }
+
+  openJar(): Cookies {
+    this.jar ??= new CookieJar(this.#flow.trustsLoopback);
+    if (this.isJarOfVu) this.#state.jar = this.jar;
+    return this.jar;
   }
 
   begin(intendedMs: number | null, startMs: number): void {
     this.session.begin(intendedMs, startMs);
+    const { isReady, retryAtMs } = this.#state;
+    if (!isReady && this.#flow.setupAttempts?.take(startMs) === false) this.#stop(NOT_TRIED);
+    else if (startMs < retryAtMs) return this.#strand.pause(retryAtMs - startMs);
     this.#strand.proceed(startMs);
   }
 
@@ -101,6 +120,7 @@ export class FlowIteration implements Iteration, Shared {
 
   markReady(): void {
     this.#state.isReady = true;
+    this.#flow.setupAttempts?.pass();
   }
 
   recordGroup(name: string, durationMs: number): void {
@@ -123,6 +143,10 @@ export class FlowIteration implements Iteration, Shared {
 
   onJoined(endMs: number): void {
     if (this.failure !== null) this.#flow.recordFailure(this.failure);
+    if (!this.#state.isReady && this.failure !== NOT_TRIED && this.failure?.kind !== "data_exhausted") {
+      this.#state.retryAtMs = endMs + delayMsAfter(++this.#state.setupFailures);
+      this.#flow.setupAttempts?.fail();
+    }
     this.#flow.recordEnd(this.isStopping);
     this.session.complete(endMs);
     this.#end(endMs);
@@ -145,7 +169,7 @@ export class FlowIteration implements Iteration, Shared {
     const { lastingCount } = this.#flow;
     const { isReady, initialSlots } = this.#state;
     // A VU that did not complete `vuSetup` starts from scratch in its next iteration.
-    if (!isReady) this.#state.cookies = null;
+    if (!isReady) this.#state.jar = undefined;
     for (let slot = isReady ? lastingCount : 0; slot < slots.length; slot++) slots[slot] = initialSlots[slot];
     this.#isEnded = true;
     this.#onEnd(this, endMs);

@@ -30,7 +30,9 @@ export async function runFlowPhase(
     slots: [...flow.initialSlots],
     initialSlots: flow.initialSlots,
     isReady: true,
-    cookies: null,
+    setupFailures: 0,
+    retryAtMs: 0,
+    jar: undefined,
   };
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const iteration = new FlowIteration(new BoundFlow(flow, context, { phase, skipsThinking }), state, 0, 0, resolve);

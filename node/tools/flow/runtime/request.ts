@@ -15,6 +15,7 @@ import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
 import type { Finish } from "../../../protocols/http/sent-body.ts";
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../../../protocols/table.ts";
+import { type Expectation, expectationOf } from "./expectation.ts";
 import type { CompiledPayload, PayloadContext } from "./payload.ts";
 import { compileQuery } from "./values/query.ts";
 import { type Compile, compileTemplate, type Template } from "./values/template.ts";
@@ -22,9 +23,6 @@ import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts"
 
 // The code for checks and payloads is loaded lazily, so that a plain request starts sooner.
 const require = createRequire(import.meta.url);
-
-/** The evaluation for a step that has neither checks nor captures. */
-const BELOW_400: Evaluation = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 };
 
 export interface RequestContext extends CompileContext {
   readonly scope: Scope;
@@ -51,9 +49,11 @@ export class CompiledRequest {
   readonly evaluation: Evaluation;
   readonly tags: readonly (readonly [name: string, value: Template])[];
   readonly usesCookies: boolean;
+  /** True if the step or its driver stores cookies, and so needs a jar even if there is no cookie to send yet. */
+  readonly needsJar: boolean;
   /** True if the iteration fails when the request cannot be sent. */
   readonly failsIfUnsent: boolean;
-  /** The result of `prepare` if it is the same in every iteration, and otherwise null. */
+  /** The result of `prepare` without cookies if it is the same in every iteration, and otherwise null. */
   readonly constant: PreparedRequest | Unsendable | null;
   readonly preload: CompiledSettings["preload"];
   /** The protocol's settings if they contain no variable, and otherwise null. */
@@ -80,9 +80,9 @@ export class CompiledRequest {
       return template;
     };
     this.step = step;
-    this.evaluation = evaluationOf(step, scope);
+    this.evaluation = evaluationOf(step, scope, expectationOf(step, scenario));
     this.tags = Object.entries(step.tags ?? {}).map(([name, text]) => [name, compileTemplate(text, scope, verbatim)]);
-    this.usesCookies = row.usesCookies && scenario.http?.cookies === true;
+    this.usesCookies = row.usesCookies && scenario.http?.cookies !== false;
     this.failsIfUnsent = step.failOn !== undefined;
     this.#network = context.network;
     this.#identityOf = context.identityOf;
@@ -104,7 +104,9 @@ export class CompiledRequest {
     else this.#body = body === null ? (payload?.render ?? null) : compile(body, inBody(bodyFormat, body)).render;
     this.#cookies = step.cookies === undefined ? null : compileCookies(step.cookies, compile);
     this.#finish = finishOf(step, compile);
-    const isConstant = this.#needs.length === 0 && !this.usesCookies && this.#identityOf === undefined;
+    const follows = step.protocol === "http" && (step.redirects ?? scenario.http?.redirects ?? 0) > 0;
+    this.needsJar = this.usesCookies && (!this.#isHttp || follows || this.#cookies !== null || this.#finish !== null);
+    const isConstant = this.#needs.length === 0 && this.#identityOf === undefined;
     this.constant = isConstant ? this.prepare(NO_VARIABLES) : null;
   }
 
@@ -155,10 +157,11 @@ export class CompiledRequest {
   }
 }
 
-function evaluationOf(step: RequestStep, scope: Scope): Evaluation {
-  if (step.checks.length + step.captures.length === 0 && (step.failOn ?? step.awaited) === undefined) return BELOW_400;
+function evaluationOf(step: RequestStep, scope: Scope, usual: Expectation): Evaluation {
+  if (step.checks.length + step.captures.length === 0 && (step.failOn ?? step.awaited) === undefined)
+    return { ...NO_EVALUATION, ...usual };
   const { StepEvaluation } = require("./checks/checks.ts") as typeof import("./checks/checks.ts");
-  return new StepEvaluation(step, scope);
+  return new StepEvaluation(step, scope, usual);
 }
 
 function payloadOf({ payload }: RequestStep, context: PayloadContext): CompiledPayload | null {

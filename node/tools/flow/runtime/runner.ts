@@ -71,13 +71,15 @@ export class FlowRunner implements Runner {
   #open(vu: number): VuState {
     const { start } = this.#flow;
     const initialSlots = this.#initialSlots;
-    const session = new Session(this.#context, vu, this.#flow.trustsLoopback);
+    const session = new Session(this.#context, vu);
     const state = {
       session,
       slots: initialSlots.length === 0 ? NO_SLOTS : [...initialSlots],
       initialSlots,
       isReady: start === 0,
-      cookies: null,
+      setupFailures: 0,
+      retryAtMs: 0,
+      jar: undefined,
     };
     if (vu >= INDEXED_VUS) this.#states.set(vu, state);
     else {

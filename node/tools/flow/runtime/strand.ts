@@ -4,7 +4,8 @@ import type { Caller } from "../../../engine/session/call.ts";
 import type { Waiter } from "../../../engine/session/gate.ts";
 import { workFor } from "../../../engine/session/pulse.ts";
 import type { Session } from "../../../engine/session/session.ts";
-import type { Cookies } from "../../../protocols/contract/driver.ts";
+import type { Cookies, Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
+import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { type Sleeper, wakeInTurn } from "../../../timing/wake-ups.ts";
 import type { BoundRequest } from "./bound-request.ts";
@@ -21,10 +22,14 @@ interface Parent {
 export interface Shared extends Controlled, Parent {
   readonly instructions: readonly Instruction<BoundRequest>[];
   readonly session: Session;
-  readonly cookies: Cookies;
+  /** It is undefined until `openJar` is called, so that a target that sets no cookie costs nothing. */
+  readonly jar: Cookies | undefined;
+  /** True if the jar outlasts the iteration. */
+  readonly isJarOfVu: boolean;
   readonly skipsThinking: boolean;
   /** Once this is true, no strand begins another instruction. */
   readonly isStopping: boolean;
+  openJar(): Cookies;
   store(slot: number, value: unknown): void;
   /** Called when a request has failed in a way that should fail the iteration, such as one listed in `failOn`. */
   onFailure(step: string, reason: string): void;
@@ -40,6 +45,8 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   #next: number;
   /** The request whose response is being awaited, or null. */
   #awaited: BoundRequest | null = null;
+  /** That request, if the cookies of its response must be stored here, because the driver has no jar for them. */
+  #withoutJar: PreparedRequest | null = null;
   #isEvaluated = false;
   /** True while `proceed` starts a request or fork. If that ends synchronously, `proceed` must not be called again. */
   #isStarting = false;
@@ -94,6 +101,12 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     else gate.wait(this);
   }
 
+  pause(durationMs: number): void {
+    const { session, skipsThinking } = this.variables;
+    session.think(durationMs);
+    this.#timer = setTimeout(wakeInTurn, skipsThinking ? 0 : durationMs, this);
+  }
+
   /** Continues after a pause or a response. */
   wake(): void {
     this.#timer = null;
@@ -121,9 +134,13 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     if (failure !== null) this.variables.onFailure(this.#awaited!.compiled.step.name, failure);
   }
 
-  onDone(endMs: number): void {
+  onDone(endMs: number, exchange?: Exchange): void {
     const { compiled } = this.#awaited!;
     this.#awaited = null;
+    if (this.#withoutJar !== null) {
+      const cookies = exchange?.values?.("set-cookie");
+      if (cookies?.length) this.variables.openJar().store(siteUrlOf(this.#withoutJar), cookies);
+    }
     // A request that was never evaluated was not sent: the session refused it, as its host is not a target of the plan.
     if (compiled.failsIfUnsent && !this.#isEvaluated)
       this.variables.onFailure(compiled.step.name, "not sent: the URL is not on a target of the plan");
@@ -148,7 +165,8 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     const shared = this.variables;
     const { compiled } = step;
     const operation = step.operationOf(shared);
-    const request = compiled.constant ?? compiled.prepare(shared, compiled.usesCookies ? shared.cookies : undefined);
+    const jar = compiled.needsJar ? shared.openJar() : compiled.usesCookies ? shared.jar : undefined;
+    const request = (jar === undefined ? compiled.constant : null) ?? compiled.prepare(shared, jar);
     // A table with `unique` rows may have run out while the templates were rendered.
     if (shared.isStopping) return;
     if ("reason" in request) {
@@ -157,6 +175,8 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
       if (request.kind === "capture") shared.onMissingVariable();
       return;
     }
+    const mayBeSentBack = shared.isJarOfVu || this.#next < shared.instructions.length;
+    this.#withoutJar = jar === undefined && compiled.usesCookies && mayBeSentBack ? request : null;
     this.#awaited = step;
     this.#isEvaluated = false;
     shared.session.send(operation, request, this, nowMs);
@@ -171,9 +191,6 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   }
 
   #think({ minMs, maxMs, slot }: Pause): void {
-    const { session, skipsThinking, slots } = this.variables;
-    const durationMs = slot !== undefined ? (slots[slot] as number) : minMs + Math.random() * (maxMs - minMs);
-    session.think(durationMs);
-    this.#timer = setTimeout(wakeInTurn, skipsThinking ? 0 : durationMs, this);
+    this.pause(slot !== undefined ? (this.variables.slots[slot] as number) : minMs + Math.random() * (maxMs - minMs));
   }
 }

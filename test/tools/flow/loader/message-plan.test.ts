@@ -60,7 +60,7 @@ test("--duration forever holds the peak of a ramp, and a finite duration ends su
   const ramp = { executor: "ramping-vus", stages: [stage("10s", 5), stage("10s", 5), stage("10s", 0)] };
   const endless = withDuration(ramp, FOREVER_MS);
   assert.deepEqual(endless.stages, [stage("10s", 5), stage("forever", 5)]);
-  assert.deepEqual(withDuration(endless, 60_000).stages, [stage("10s", 5), stage(50_000, 5)]);
+  assert.deepEqual(withDuration(endless, 60_000).stages, [stage("10s", 5), stage("50s", 5)]);
 });
 
 test("forever is refused before another stage and as a ramp", () => {

@@ -101,7 +101,9 @@ test("a failed capture clears the value that was captured earlier", () => {
 
 const FAILED: readonly (readonly [string, Check[], FakeResponse, boolean])[] = [
   ["200 without a status check", [], { status: 200 }, false],
-  ["302 without a status check", [], { status: 302 }, false],
+  ["302 without a status check", [], { status: 302 }, true],
+  ["304 without a status check", [], { status: 304 }, false],
+  ["an expected 302", [{ name: "s", kind: "status", anyOf: [302] }], { status: 302 }, false],
   ["404 without a status check", [], { status: 404 }, true],
   ["an expected 404", [{ name: "s", kind: "status", anyOf: [404] }], { status: 404 }, false],
   ["an unexpected 200", [{ name: "s", kind: "status", anyOf: [404] }], { status: 200 }, true],

@@ -11,7 +11,7 @@ import { planOfUrls, urlsOf } from "./url-list.ts";
 import { planOfUrl } from "./url-plan.ts";
 
 const MESSAGE_FLAGS = ["rate-per-connection", "subscribers", "ack", "username", "password"];
-const HTTP_FLAGS = ["method", "header", "http2", "disable-keepalive", "no-connection-reuse"];
+const HTTP_FLAGS = ["method", "header", "expect-status", "http2", "disable-keepalive", "no-connection-reuse"];
 
 export const read: Reader = async (input, { options, env, warn }) => {
   if (typeof options.target === "string") {

@@ -85,6 +85,7 @@ function requestOf(url: URL, values: SourceValues): Written {
     ...(bodyFile === null ? {} : { bodyFile }),
     ...(bodySize === null ? {} : { bodySize }),
     ...(timeout === null ? {} : { timeout: formatDuration(timeout) }),
+    ...(values["expect-status"] && { expect: { status: values["expect-status"] } }),
   };
 }
 

@@ -12,6 +12,7 @@ import { GRPC_CODES } from "../../../../plan/schema/grpc-codes.ts";
 import { parseJsonPath } from "../../../../plan/syntax/json-path.ts";
 import type { Capture, Check, Failure, RequestStep, Source } from "../../../../plan/types.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
+import { expectationOf } from "../expectation.ts";
 import { compileText } from "../values/expression.ts";
 import { boundedJson, boundedText, isTruthy, randomElement } from "../values/values.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "../values/variables.ts";
@@ -55,6 +56,7 @@ export class StepEvaluation implements Evaluation {
   readonly needsBody: boolean;
   readonly needsHeaders: boolean;
   readonly watchesOutcome: boolean;
+  readonly notesCookies: boolean;
   readonly isExpected: (exchange: Exchange) => boolean;
   readonly #step: RequestStep;
   readonly #checks: readonly CompiledCheck[];
@@ -63,7 +65,7 @@ export class StepEvaluation implements Evaluation {
   /** The index of the first check of kind "condition". Those checks come last in the list. */
   readonly #firstCondition: number;
 
-  constructor(step: RequestStep, scope: Scope) {
+  constructor(step: RequestStep, scope: Scope, usual = expectationOf(step, {})) {
     const { checks, captures, failOn = [] } = step;
     const ends = (failure: Failure, isStrict?: boolean): boolean => isStrict ?? failOn.includes(failure);
     const sources = [...checks.flatMap((check) => sourceOf(check) ?? []), ...captures.map(({ source }) => source)];
@@ -76,9 +78,8 @@ export class StepEvaluation implements Evaluation {
     this.needsHeaders = sources.some(({ kind }) => kind !== "status");
     this.watchesOutcome = failOn.length > 0;
     this.isExpected =
-      statuses.length === 0
-        ? ({ status }) => status < 400
-        : (exchange) => statuses.every((matches) => matches(exchange));
+      statuses.length === 0 ? usual.isExpected : (exchange) => statuses.every((matches) => matches(exchange));
+    this.notesCookies = usual.notesCookies === true;
     this.#step = step;
     this.#checks = checks.map((check) => ({
       passes: compileCheck(check, scope),
