@@ -15,7 +15,7 @@ const TWICE = { executor: "shared-iterations", vus: 1, iterations: 2 };
 
 async function listening(t, server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close().closeAllConnections?.());
+  t.after(() => void server.close());
   return `http://127.0.0.1:${server.address().port}`;
 }
 
@@ -38,7 +38,8 @@ async function run(source, ...flags) {
   const folder = temporaryFolder();
   const file = typeof source === "string" ? source : join(folder, "test.json");
   if (file !== source) writeFileSync(file, JSON.stringify(source));
-  return loadswarm("run", file, "--workers", "1", ...flags);
+  const { code, stdout } = await loadswarm("run", file, "--workers", "1", ...flags);
+  return { code, stdout: stdout.replace(/\s+/g, " ") };
 }
 
 const planOf = (target, scenario) => ({ name: "shop", target, scenarios: { s: { ...TWICE, ...scenario } } });
@@ -98,7 +99,7 @@ describe("a plan", { concurrency: 3 }, () => {
     const { target } = await shop(t);
     const { code, stdout } = await run(planOf(target, { flow: gets("/account") }));
     assert.equal(code, 99);
-    for (const text of ["location: /login", "redirects: 5", "expect: { status: 302 }"])
+    for (const text of ["a redirect to /login", "redirects: 5", "expect: { status: 302 }"])
       assert.ok(stdout.includes(text), stdout);
     assert.ok(!stdout.includes("abcdefgh"));
   });

@@ -33,7 +33,7 @@ async function swarm(t, flags = []) {
   const start = async () => {
     agents.length = 0;
     for (const [name, folder] of folders) {
-      const own = ["--workers", "1", "--state-dir", folder, ...flags];
+      const own = ["--workers", "1", "--state-dir", folder, "--history-runs", "500", ...flags];
       agents.push(await processes.start({ env: process.env, name, join: agents.map((one) => one.listen), flags: own }));
     }
     for (const { apiUrl } of agents) await untilMembers(apiUrl, agents.length, 60_000);

@@ -159,5 +159,5 @@ function mayBeForCookies(request: PreparedRequest, { status }: Exchange): boolea
 /** Leaves out the query, in which a login passes its codes. */
 function locationTextOf(exchange: Exchange): string | undefined {
   const location = isRedirect(exchange) ? exchange.header("location") : null;
-  return location === null ? undefined : `location: ${location.split(/[?#]/, 1)[0]}`;
+  return location === null ? undefined : `(a redirect to ${location.split(/[?#]/, 1)[0]})`;
 }
