@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { within } from "../../common/within.ts";
 import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
+import { awaitsTurn } from "../../core/runs/queue-record.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
@@ -72,6 +73,8 @@ export class History {
   readonly #seen = new Map<string, { readonly entry: Entry; readonly saved: Promise<unknown> }>();
   readonly #archiving = new Map<string, Promise<void>>();
   #listing: { readonly atMs: number; readonly limit: number; readonly entries: Promise<Entry[]> } | null = null;
+  /** Resolves when the runs that have left the queue without their turn are stored. */
+  #withdrawing: Promise<void> = Promise.resolve();
   #filling: Promise<unknown> | null = null;
   #hasNewRuns = false;
   #haveMembersChanged = true;
@@ -232,17 +235,22 @@ export class History {
 
   /** Gathers and stores a run's final summary if this agent is one of `#keepers`, even if no client asks for it. */
   async #archive(record: RunRecord): Promise<void> {
-    const { gather } = this.#options;
     const { signal } = this.#closed;
-    const run = record.spec.id;
     const place = this.#place();
     if (place < 0) return;
     if (place >= COPIES) {
       await sleep((place - COPIES + 1) * STANDBY_MS, null, { signal, ref: false });
       if ((await this.#keepers.find(idOf(record))) !== null) return;
     }
+    if (!awaitsTurn(record)) return this.#storeWhenEnded(record);
+    // A stop can end a whole queue. If all its runs were gathered at once, the members would confirm the stop too late.
+    await (this.#withdrawing = this.#withdrawing.then(() => this.#inBackground(this.#storeWhenEnded(record))));
+  }
+
+  async #storeWhenEnded(record: RunRecord): Promise<void> {
+    const [run, { signal }] = [record.spec.id, this.#closed];
     for (let pauseMs = CHECK_MS / 2; ; pauseMs = Math.min(1.5 * pauseMs, STANDBY_MS)) {
-      const summary = await gather(run, Infinity);
+      const summary = await this.#options.gather(run, Infinity);
       if (hasEnded(summary)) return void (await this.#save(this.#options.record(run) ?? record, summary));
       await sleep(pauseMs, null, { signal, ref: false });
     }
