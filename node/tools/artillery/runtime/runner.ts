@@ -67,7 +67,7 @@ export class ArtilleryRunner implements Runner {
 
   iterationOf(k: number, vu: number, _row: number, onEnd: OnEnded): Iteration {
     const scope = this.#scope;
-    const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu, false));
+    const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu));
     const branch = this.#dealer.branchOf(k);
     const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k);
     return new User(scope, session, context, this.#flows[branch]!, onEnd);
@@ -99,7 +99,7 @@ export async function runArtilleryPhase(
 ): Promise<Omit<PhaseResult, "series">> {
   const scope = new Scope(testOf(plan, context), plan, context, phase === "renew" ? "setup" : phase, skipsThinking);
   const scenario = scope.test.bundle[phase === "teardown" ? "after" : "before"]!;
-  const session = new Session(scope.context, 0, false);
+  const session = new Session(scope.context, 0);
   const { promise, resolve } = Promise.withResolvers<unknown>();
   // A `before` that runs again begins without variables, as it did the first time.
   const contexts = new Contexts(scope, phase === "teardown");

@@ -364,7 +364,7 @@ export class User implements Iteration, Owner, RequestSender {
 
 function senderWithoutUser(scope: Scope): RequestSender {
   return {
-    session: new Session(scope.context, 0, false),
+    session: new Session(scope.context, 0),
     fetchSettings: scope.fetchSettings,
     endpointOf: (method, url) => scope.endpointOf(method, url),
     callsOf: (name) => scope.callsOf(name),

@@ -26,7 +26,7 @@ export async function runFlowPhase(
   const given = steps === "setup" ? { ...inputs, setupData: null } : inputs;
   const flow = compileFlows(plan, given, [phaseScenario(plan, steps)])[0]!;
   const state = {
-    session: new Session(context, 0, flow.scenario.http?.secureLoopback),
+    session: new Session(context, 0),
     slots: [...flow.initialSlots],
     initialSlots: flow.initialSlots,
     isReady: true,
