@@ -19,7 +19,9 @@ const SCRIPT_TIMEOUT_MS = 600_000;
 
 export async function command({ values, positionals, io }: Invocation<"debug">): Promise<number> {
   const [source] = positionals as [string];
-  const loaded = await loadSource(source, values, io);
+  // A test that stays on this machine gets the variables of the shell, as under `run`.
+  const here = { ...values, agents: 1 };
+  const loaded = await loadSource(source, here, io);
   const { plan } = loaded;
   const scenarios = chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario));
   // This is the policy of an agent that runs solo, so `debug` allows exactly the targets that `run` does.

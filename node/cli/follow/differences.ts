@@ -2,7 +2,7 @@
 //
 // The text of a test cannot tell which files and variables it needs, because it may compute their names. So the agents
 // report what the test asked for in vain (engine/recording/misses.ts), and the command looks for the same names here.
-// The agents learn nothing of what was not published, and no project has to be listed.
+// So the agents learn nothing of the files that were not published, and no project has to be listed.
 
 import { connect, isIP } from "node:net";
 import { homedir } from "node:os";

@@ -75,6 +75,8 @@ export type FromChild =
   /** `sinceMs` is null if the process will start no more users. `vus` then lists all that have not ended. */
   | { readonly kind: "holds"; readonly sinceMs: number | null; readonly vus: VuLists }
   | { readonly kind: "abort"; readonly reason: string }
+  /** The test has read a variable that stayed with its user (recording/unsent.ts). The code that read it waits. */
+  | { readonly kind: "unsent"; readonly name: string }
   | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
   | AboutNumbers
   | ChildBatch;

@@ -13,8 +13,8 @@ import {
 } from "../../metrics/series/series.ts";
 import type { Recorder } from "./recorder.ts";
 
-/** Only valid shell variable names are recorded, although a test may look up any string. */
-const NAME = /^[A-Za-z_]\w{0,127}$/;
+/** A test may look up any string, but only names that a variable is likely to have are recorded. */
+export const VARIABLE_NAME = /^[A-Za-z_][\w.-]{0,127}$/;
 const MODULE = /^[A-Za-z_][\w.]{0,127}$/;
 /** Further names of one folder and extension become a pattern, so that a test that invents names cannot hide others. */
 const MAX_SIMILAR_FILES = 20;
@@ -42,7 +42,7 @@ export class Misses {
 
   noteVariable(name: string, reader: Reader = "test"): void {
     const known = this.#variables[reader];
-    if (known.has(name) || known.size >= MAX_UNSET_VARIABLES || !NAME.test(name)) return;
+    if (known.has(name) || known.size >= MAX_UNSET_VARIABLES || !VARIABLE_NAME.test(name)) return;
     known.add(name);
     this.#record(METRIC_OF_READER[reader], { name });
   }

@@ -1,6 +1,9 @@
 // Picks the environment variables that a script gets. k6 passes all of them, but we must send them to every agent.
 
 import { usageError } from "../../common/errors.ts";
+import { VARIABLE_NAME } from "../../engine/recording/misses.ts";
+import { hashOfName, OF_ADDRESS, UNSENT } from "../../engine/recording/unsent.ts";
+import { LIMITS } from "../../plan/defaults.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -47,6 +50,8 @@ export function usesOf(compiled: string): VisibleUses {
   }
   // Treat upper-case string literals as variable names, for helpers such as `setting("BASE_URL")`.
   if (isComputed) for (const [, name] of code.matchAll(/["'`]([A-Z][A-Z\d_]+)["'`]/g)) names.add(name!);
+  // A name such as "my-var" can only be written as a string.
+  if (isComputed) for (const [, name] of code.matchAll(/["'`]([A-Za-z_]\w*[.-][\w.-]+)["'`]/g)) names.add(name!);
   return { names, isComputed, patterns: isComputed ? patternsIn(code) : [] };
 }
 
@@ -95,6 +100,39 @@ const OF_THE_MACHINE = new RegExp(
 );
 
 export const describesMachine = (name: string): boolean => OF_THE_MACHINE.test(name) || OF_ONE_MACHINE.test(name);
+
+/** Says where a test will run. The commands that start their own agents set `agents`, and those that only read it set nothing. */
+export type Place = {
+  readonly agents?: number;
+  readonly to?: unknown;
+  readonly ui?: boolean;
+};
+
+/**
+ * Returns the names of all variables if the test stays on this machine, where it gets them as under its own tool. Returns none
+ * if the console would show them, or if a plan cannot hold them beside `others` further ones.
+ */
+export function allIfLocal(system: Variables, { agents, to, ui }: Place, others = 0): string[] {
+  const names = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
+  return agents !== undefined && !to && !ui && names.length + others <= LIMITS.variables ? names : [];
+}
+
+const NAME_OF_ADDRESS = /(?:^|[_.-])(?:HOST(?:NAME)?|ENDPOINT|UR[LI]|ADDR(?:ESS)?|SERVERS?|BROKERS?|DOMAIN)$/i;
+/** Libraries read these to describe the machine or to reach the network, which is an agent's own affair. */
+const OF_THE_SURROUNDINGS = /^KUBERNETES_|_proxy$/i;
+
+/** Adds to the variables that a plan sends the list by which agents know those that stay behind. */
+export function withUnsent<Sent extends object>(sent: Sent, system: Variables, { agents, to }: Place): Sent {
+  if (agents === undefined && !to) return sent;
+  const hashes = Object.entries(system)
+    .filter(([name]) => !Object.hasOwn(sent, name) && VARIABLE_NAME.test(name) && !describesMachine(name))
+    .map(([name, value]) => {
+      const isAddress =
+        (NAME_OF_ADDRESS.test(name) || /^\w[\w+:]*:\/\//.test(value)) && !OF_THE_SURROUNDINGS.test(name);
+      return (isAddress ? OF_ADDRESS : "") + hashOfName(name);
+    });
+  return hashes.length === 0 ? sent : { ...sent, [UNSENT]: hashes.sort().join(" ") };
+}
 
 /** Returns the names of --include-env. @throws LoadswarmError USAGE if the shell lacks one, or it may not be sent */
 export function includedVariables(

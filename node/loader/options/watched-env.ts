@@ -2,6 +2,7 @@
 //
 // Code that copies or lists the variables asks for no name. It gets those that it has as a word, in any form.
 
+import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import { describesMachine, type Variables } from "./environment.ts";
 
 /** An opened file up to this size may hold settings, so its words count. A larger one has data, which would match by chance. */
@@ -10,6 +11,8 @@ const MAX_SETTINGS_BYTES = 64 * 1024;
 const PREFIX = /(?<=["'`^])[A-Z][A-Z\d_]+_(?!\w)/g;
 /** Matches the end of a name that the code puts together, as in `stage + "_URL"` or `${stage}_URL`. */
 const SUFFIX = /(?<=["'`}])_[A-Z][A-Z\d_]+(?!\w)/g;
+/** Matches a word in quotes, of which code may join a name, as in `["shop", "url"].join("_")`. */
+const QUOTED_WORD = /(?<=["'`])[A-Za-z\d]+(?=["'`])/g;
 /** Code that matches this may read `BASE_URL` as `base_url` or `baseUrl`. */
 const CHANGES_CASE = /\bto(?:Lower|Upper)Case\b|\b(?:camel|snake)Case\b/;
 
@@ -81,9 +84,17 @@ export class WatchedEnv {
     const suffixes = [...new Set(text.match(SUFFIX))];
     const foldedWords = new Set(CHANGES_CASE.test(this.#watch.code) ? words.values().map(folded) : []);
     const isWord = (part: string): boolean => words.has(part) || foldedWords.has(folded(part));
+    const quoted = new Set(text.match(QUOTED_WORD)?.map(folded));
+    // Two common words can meet by chance, so they take no credential. They would also change the plan of upgraded agents.
+    const isJoined = (name: string): boolean =>
+      !isShared &&
+      name.includes("_") &&
+      name.split("_").every((part) => quoted.has(folded(part))) &&
+      !isCredentialName(name);
     // A name of one word, such as TOKEN, would match in lower case by chance.
     const isNamed = (name: string): boolean =>
       (name.includes("_") ? isWord(name) : words.has(name)) ||
+      isJoined(name) ||
       prefixes.some((prefix) => name.startsWith(prefix)) ||
       suffixes.some((suffix) => name.endsWith(suffix) && isWord(name.slice(0, -suffix.length)));
     for (const name of Object.keys(system)) {

@@ -1,6 +1,7 @@
 // Defines loadswarm's flags for Artillery files. Artillery's --config and -e are renamed, as loadswarm uses both
 // itself.
 
+import type { Place } from "../../loader/options/environment.ts";
 import { flag, type Values } from "../../loader/options/spec.ts";
 
 export const ARTILLERY_OPTIONS = [
@@ -20,25 +21,26 @@ export interface TestModule {
   readonly paths: readonly string[];
 }
 
-export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS }>> & {
-  readonly target?: string | null;
-  readonly "target-url"?: string | null;
-  readonly include?: readonly string[];
-  readonly "include-env"?: readonly string[];
-  readonly "max-files-size"?: number | null;
-  /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
-  readonly env?: readonly string[];
-  /** The modules among the files of the test, by their names, once they have been evaluated. */
-  readonly modules?: ReadonlyMap<string, TestModule>;
-  /** Set only by `loadswarm artillery`. That command evaluates `ensure` itself, so the plan gets no thresholds. */
-  readonly command?: {
-    /** Further Artillery files from the command line, which are merged into the first file. */
-    readonly moreFiles: readonly string[];
-    /** The `--payload` file. It replaces `config.payload.path` if the test has exactly one payload. */
-    readonly payload: string | null;
-    /** Set by `--solo`: run one virtual user and ignore `config.phases`. */
-    readonly isSolo: boolean;
-    /** If true, the file is converted to a plan, because the swarm has refused it as a script. */
-    readonly isConverted?: boolean;
+export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS }>> &
+  Place & {
+    readonly target?: string | null;
+    readonly "target-url"?: string | null;
+    readonly include?: readonly string[];
+    readonly "include-env"?: readonly string[];
+    readonly "max-files-size"?: number | null;
+    /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
+    readonly env?: readonly string[];
+    /** The modules among the files of the test, by their names, once they have been evaluated. */
+    readonly modules?: ReadonlyMap<string, TestModule>;
+    /** Set only by `loadswarm artillery`. That command evaluates `ensure` itself, so the plan gets no thresholds. */
+    readonly command?: {
+      /** Further Artillery files from the command line, which are merged into the first file. */
+      readonly moreFiles: readonly string[];
+      /** The `--payload` file. It replaces `config.payload.path` if the test has exactly one payload. */
+      readonly payload: string | null;
+      /** Set by `--solo`: run one virtual user and ignore `config.phases`. */
+      readonly isSolo: boolean;
+      /** If true, the file is converted to a plan, because the swarm has refused it as a script. */
+      readonly isConverted?: boolean;
+    };
   };
-};

@@ -1,5 +1,6 @@
 // The flags that commands accept for k6 scripts. They have k6's names, and override the script's options.
 
+import type { Place } from "../../loader/options/environment.ts";
 import type { OptionSpec, Values } from "../../loader/options/spec.ts";
 import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "./plan/option-table.ts";
 import type { UrlSource } from "./plan/url-sources.ts";
@@ -22,20 +23,21 @@ export const ITERATIONS = SCRIPT_OPTIONS.find(({ name }) => name === "iterations
 export const NO_CONNECTION_REUSE = SCRIPT_OPTIONS.find(({ name }) => name === "no-connection-reuse")!;
 
 /** The values of `SCRIPT_OPTIONS`, and of the flags that scripts share with plans. `duration` is in milliseconds. */
-export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> & {
-  readonly vus?: number | null;
-  readonly duration?: number | null;
-  /** Each entry is NAME=VALUE. */
-  readonly env?: readonly string[];
-  readonly include?: readonly string[];
-  readonly "include-env"?: readonly string[];
-  readonly "max-files-size"?: number | null;
-  readonly tag?: readonly string[];
-  readonly out?: readonly string[];
-  readonly "summary-export"?: string | null;
-  /** Only `loadswarm k6` sets this. */
-  readonly k6?: K6Command;
-};
+export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> &
+  Place & {
+    readonly vus?: number | null;
+    readonly duration?: number | null;
+    /** Each entry is NAME=VALUE. */
+    readonly env?: readonly string[];
+    readonly include?: readonly string[];
+    readonly "include-env"?: readonly string[];
+    readonly "max-files-size"?: number | null;
+    readonly tag?: readonly string[];
+    readonly out?: readonly string[];
+    readonly "summary-export"?: string | null;
+    /** Only `loadswarm k6` sets this. */
+    readonly k6?: K6Command;
+  };
 
 /** The settings that `loadswarm k6` passes to the script loader. */
 export interface K6Command {
@@ -47,7 +49,7 @@ export interface K6Command {
   readonly features: readonly string[] | null;
   readonly secretSources?: readonly UrlSource[];
   readonly includesSystemVariables: boolean;
-  /** True for a local run. A script that indexes `__ENV` with a computed name then gets all system variables. */
+  /** True for a local run, whose files may be larger. */
   readonly isLocal: boolean;
   /** The value of --type. If null, the type is detected from the input's content. */
   readonly type: "js" | "archive" | null;

@@ -7,7 +7,7 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
 import { durationMs } from "../../../node/plan/schedule/duration.ts";
 import { vusAt } from "../../../node/plan/schedule/vu-time.ts";
-import { REPLACEABLE, withOwn } from "../../../node/tools/locust/plan/variables.ts";
+import { OF_FILES, REPLACEABLE, withOwn } from "../../../node/tools/locust/plan/variables.ts";
 import "../../../node/tools/table.ts";
 
 const parse = (locust, rest = {}) =>
@@ -74,7 +74,16 @@ it("gives a file no secret of the agent that its operator has not shared, whatev
   const planned = { [REPLACEABLE]: Object.keys(own).join(" "), DB_PASSWORD: "user" };
   const variables = { TENANT: "blue", DB_PASSWORD: "user" };
   assert.deepEqual(withOwn(planned, own, []), { variables, withheld: names.slice(2) });
-  assert.deepEqual(withOwn(planned, own, names), { variables: own, withheld: [] });
+  assert.deepEqual(withOwn(planned, own, names), { variables: { ...own, DB_PASSWORD: "user" }, withheld: [] });
+});
+
+it("gives a file an agent's variable only where the user has none", () => {
+  const own = { SENT: "a", IN_FILE: "a", BEHIND: "a", AWS_PROFILE: "a", FREE: "a" };
+  const planned = { [REPLACEABLE]: "SENT IN_FILE FREE", [OF_FILES]: "IN_FILE", SENT: "user" };
+  const stayedBehind = (name, reader) => reader === "test" && ["BEHIND", "AWS_PROFILE"].includes(name);
+  assert.deepEqual(withOwn(planned, own, [], stayedBehind).variables, { SENT: "user", FREE: "a" });
+  const { variables } = withOwn(planned, own, Object.keys(own), stayedBehind);
+  assert.deepEqual(variables, { SENT: "user", AWS_PROFILE: "a", FREE: "a" });
 });
 
 it("a variable in an option stays text unless it is a plain number or boolean", () => {

@@ -93,7 +93,8 @@ function withDotenv(file: string | null, io: Io): Io {
   } catch (error) {
     warn(`${(error as Error).message}; the run goes on without it, as under Artillery`, io);
   }
-  const env = { ...parseEnv(text), ...io.env };
+  // Artillery's dotenv also ends a line at a carriage return, and Node's does not.
+  const env = { ...parseEnv(text.replace(/\r\n?/g, "\n")), ...io.env };
   return Object.assign(Object.create(io) as Io, { ...io, env });
 }
 

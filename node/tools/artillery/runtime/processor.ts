@@ -26,6 +26,7 @@ import {
 } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
 import { membersOf, type OnLacking, withLacking } from "./lacking.ts";
+import { OwnState } from "./own-state.ts";
 import { pathModules } from "./paths.ts";
 import { type Measurer, scriptModule } from "./script-module.ts";
 import { fill, type TemplateContext } from "./templates.ts";
@@ -91,6 +92,7 @@ export class Processor {
   readonly ready: Promise<void>;
   /** Null unless the processor imports packages that need Node, or `loadswarm/script`. */
   readonly packages: Packages | null;
+  readonly ownState = new OwnState();
   readonly #compiled: CompiledProcessor;
   readonly #surroundings: Surroundings;
   readonly #descriptions = new Map<string, string>();
@@ -207,6 +209,7 @@ export class Processor {
         );
       },
       chunksOf,
+      watch: this.ownState.watch,
       // As under Artillery, the members of a default export count as exports.
       done: (exported: Loose): void => {
         this.exports = { __proto__: null, ...exported["default"], ...exported };

@@ -10,6 +10,7 @@ import { whyNotRenewed } from "../../../engine/session/renewed-value.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
+import { CIRCLE } from "../../../plan/schedule/stripe.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { Loose, Payload } from "./bundle.ts";
@@ -44,6 +45,7 @@ export class ArtilleryRunner implements Runner {
   readonly #dealer: Dealer;
   readonly #contexts: Contexts;
   readonly #sessions = new Map<number, Session>();
+  #users = 0;
 
   constructor(plan: Plan, context: SessionContext, skipsThinking = false) {
     const scope = (this.#scope = new Scope(testOf(plan, context), plan, context, null, skipsThinking));
@@ -70,7 +72,21 @@ export class ArtilleryRunner implements Runner {
     const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu));
     const branch = this.#dealer.branchOf(k);
     const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k);
-    return new User(scope, session, context, this.#flows[branch]!, onEnd);
+    const { processor } = scope.test;
+    if (processor.isReady) processor.ownState.begin();
+    // The variables are compared ever more seldom, after the users 1, 2, 4, 8 and so on.
+    const isCompared = Number.isInteger(Math.log2(++this.#users));
+    return new User(scope, session, context, this.#flows[branch]!, isCompared ? this.#namingOwnState(onEnd) : onEnd);
+  }
+
+  #namingOwnState(onEnd: OnEnded): OnEnded {
+    const { context, test } = this.#scope;
+    return (iteration, endMs) => {
+      const isDivided = (context.timing?.stripe?.().width ?? CIRCLE) < CIRCLE;
+      const warning = isDivided ? test.processor.ownState.warning() : null;
+      if (warning !== null) this.#scope.logOnce(warning);
+      onEnd(iteration, endMs);
+    };
   }
 
   /** Drops the sessions of these VUs. No state is lost, because Artillery users share nothing between iterations. */

@@ -3,6 +3,7 @@
 import type { RequestSender } from "../../../engine/javascript/owners.ts";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
+import { missWatcher, UNSENT } from "../../../engine/recording/unsent.ts";
 import { type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
@@ -59,9 +60,11 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, threa
   const readerOf = readerFinder(bundle.processor);
   // Artillery runs `before` and `after` outside its workers, which it numbers from 1 on each machine.
   const ofWorker: Test["env"] = thread === undefined ? {} : { LOCAL_WORKER_ID: String(thread + 1) };
-  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources), ...ofWorker }, (name) => {
+  const { [UNSENT]: unsent = "", ...sent } = plan.script!.env;
+  const onMiss = missWatcher(unsent, misses, resources);
+  const env = watchUnset({ ...sent, ...agentVariables(resources), ...ofWorker }, (name) => {
     const reader = readerOf(name);
-    if (reader !== null) misses.noteVariable(name, reader);
+    if (reader !== null) onMiss(name, reader);
   });
   const warned = new Set<string>();
   const processor = new Processor(bundle.processor, {

@@ -19,7 +19,10 @@ export interface Properties {
 
 function entriesOf(file: string): [string, string][] {
   const text = Buffer.from(readBlob(file, "It holds properties for JMeter.")).toString("latin1");
-  return Array.from(text.matchAll(/^[ \t]*([^\s#!=:]+)[ \t]*[=:][ \t]*(.*)/gm), ([, name, value]) => [name!, value!]);
+  return Array.from(text.matchAll(/^[ \t]*([^\s#!=:]+)(?:[ \t]*[=:]|[ \t])[ \t]*(.*)/gm), ([, name, value]) => [
+    name!,
+    value!,
+  ]);
 }
 
 /** `jvm` holds the flags of Java. @throws LoadswarmError PLAN_UNREADABLE */

@@ -6,7 +6,7 @@ import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { isInside } from "../../../common/folders.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, isFile, matching, planNameOf, withProjectFiles } from "../../../loader/files/project-files.ts";
-import { includedVariables, LEFT_BEHIND } from "../../../loader/options/environment.ts";
+import { includedVariables, LEFT_BEHIND, systemVariables, withUnsent } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
@@ -69,7 +69,8 @@ const NOT_FOR_JMETER = {
   proxy: "Use loadswarm jmeter with -H HOST -P PORT.",
 } as const;
 
-const VARIABLE_READ = /(?:getenv\(\s*(?:\)\s*(?:\.get\w*\(|\[)\s*)?["']|System\.env\.|\$\{__env\()(\w+)/g;
+const VARIABLE_READ =
+  /(?:getenv\(\s*(?:\)\s*(?:\.get\w*\(|\[)\s*)?["']|System\.env(?:\.|\[\s*["'])|\$\{__env\()(\w+(?:[.-][\w.-]+(?=["']))?)/g;
 /** These environment variables are specific to the user's machine, so they are not sent to the agents. */
 const OF_THE_MACHINE = /^(LOADSWARM_.*|JAVA_.*|JMETER_HOME|(DY)?LD_.*|PATH|HOME|PWD|TMPDIR)$/;
 
@@ -372,5 +373,7 @@ function variablesReadBy(texts: readonly string[], shell: Context["env"], option
   const names = texts.flatMap((text) => Array.from(text.matchAll(VARIABLE_READ), (match) => match[1]!));
   const found = names.filter((name) => typeof shell[name] === "string" && !OF_THE_MACHINE.test(name));
   const sent = [...found, ...includedVariables(options, shell)].sort();
-  return Object.fromEntries(sent.map((name) => [name, shell[name]!]));
+  const variables = Object.fromEntries(sent.map((name) => [name, shell[name]!]));
+  // On this machine, JMeter inherits all variables.
+  return options.to ? withUnsent(variables, systemVariables(shell), options) : variables;
 }

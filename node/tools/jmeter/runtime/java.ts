@@ -40,8 +40,8 @@ if [ ! -d "$classes" ]; then
 fi
 for allow in -Djava.security.manager=allow --sun-misc-unsafe-memory-access=allow ""; do
   "$java" $allow --version >/dev/null 2>&1 && break
-done
-exec "$java" $allow -cp "$classes:$path" "$@"`;
+done`;
+const RUN = '"$java" $allow -cp "$classes:$path" "$@"';
 
 export interface JavaOptions {
   readonly home: string;
@@ -114,6 +114,19 @@ export function javaCommand({ home, cwd, env: given, jars, jvm }: JavaOptions): 
     ...jvmFlags(env, jvm),
   ];
   const own = [java, classes, path, SOURCES, ...flags, "loadswarm.Main"];
+  // Debian's shell drops a variable with a name such as my-var, so those pass it under other names.
+  const odd = Object.entries(env).filter(
+    ([name, value]) => !/^\w+$/.test(name) && /^\w[\w.-]+$/.test(name) && value !== undefined,
+  );
+  const carried = Object.fromEntries(odd.map(([name, value], i) => [`LOADSWARM_CARRIED_${i}`, `${name}=${value}`]));
+  const restoring = odd.length === 0 ? [] : ["/usr/bin/env", ...Object.keys(carried).map((name) => `"$${name}"`)];
+  const script = `${START}\nexec ${[...restoring, RUN].join(" ")}`;
   // Java follows the cause of a failed start with two lines of its own.
-  return { program: "/bin/sh", args: ["-c", START, "jmeter", ...own], cwd, env, errorLines: 3 };
+  return {
+    program: "/bin/sh",
+    args: ["-c", script, "jmeter", ...own],
+    cwd,
+    env: { ...env, ...carried },
+    errorLines: 3,
+  };
 }

@@ -41,6 +41,7 @@ export async function run(source: string, settings: Settings, destination: Desti
     "summary-mode": hasSummary ? (mode === "legacy" ? "full" : mode) : "disabled",
   };
   const forLoader = settings.forLoader(true, isLocal && translated.ui !== true);
+  const hasConsole = translated.ui === true || (destination.command === "run" && destination.values.ui);
   const inputs = [source, settings.config.file];
   using log = new K6Log(settings, inputs, bare, !isLocal || destination.values.agents > 1);
   const env = { ...variablesOfCollectors(settings.config.collectors, outputs), ...bare.env };
@@ -48,7 +49,13 @@ export async function run(source: string, settings: Settings, destination: Desti
   const adaptation: Adaptation = {
     usesK6Names: true,
     async load(swarm): Promise<Loaded> {
-      const options = { ...destination.values, ...swarm, ...forLoader, k6: { ...forLoader.k6, secretSources } };
+      const options = {
+        ...destination.values,
+        ...swarm,
+        ...forLoader,
+        ui: hasConsole,
+        k6: { ...forLoader.k6, secretSources },
+      };
       const result = await load(source, options, {
         kind: "k6",
         env: bare.env,

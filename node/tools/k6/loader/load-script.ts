@@ -6,12 +6,15 @@ import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { matching } from "../../../loader/files/project-files.ts";
 import { givenVariables } from "../../../loader/options/checks.ts";
 import {
+  allIfLocal,
   includedVariables,
   inTermsOfK6,
   picked,
   systemVariables,
   usesOf,
   type Variables,
+  type VisibleUses,
+  withUnsent,
   OF_ONE_MACHINE,
 } from "../../../loader/options/environment.ts";
 import type { Context } from "../../../loader/source.ts";
@@ -76,7 +79,7 @@ export async function loadScript(
   const { isConfined = false, mustRepeat = isConfined, archive } = loadOptions;
   const warnOf: Warn = (message) => context.warn({ file, message });
   const script = await initScript(file, flags, context, loadOptions);
-  const { init, bundle, files, opened, env, fromSystem, sources, computesNames, checkExtensions } = script;
+  const { init, bundle, files, opened, envOfPlan: env, fromSystem, sources, computesNames, checkExtensions } = script;
   const sourcesHash = mustRepeat ? await script.hashSources() : undefined;
   return namingScript(file, () => {
     if (init.unsteady.length > 0 && archive === undefined)
@@ -136,6 +139,8 @@ export interface InitialisedScript extends CompiledScript {
   /** The script's `__ENV`. `fromSystem` lists the names in it that come from the system's environment. */
   readonly env: Variables;
   readonly fromSystem: readonly string[];
+  /** This also tells agents which variables stay behind. */
+  readonly envOfPlan: Variables;
   readonly computesNames: boolean;
   readonly sources: OptionSources;
 }
@@ -158,7 +163,7 @@ export async function initScript(
   for (const path of matching(flags.include ?? [], "."))
     opened.open(relative(dirname(resolve(file)), path).replaceAll(sep, "/"));
   const all = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
-  const mayTakeAll = k6?.isLocal === true && all.length + Object.keys(given).length <= LIMITS.variables;
+  const ofLocalRun = allIfLocal(system, flags, Object.keys(given).length);
   const { init, compiled, uses, listed } = await initialise({
     compile: (compileScript) => archive?.compile(compileScript) ?? compileScript(file, compiling),
     log: context.log,
@@ -166,10 +171,10 @@ export async function initScript(
     async run(job, compiled, onEvent) {
       const { code, usesProcess } = compiled.bundle;
       const uses = usesOf(usesProcess ? inTermsOfK6(code) : code);
-      const matched = all.filter(
-        (name) => (uses.isComputed && mayTakeAll) || uses.patterns.some((one) => one.test(name)),
-      );
-      const listed = { ...picked(system, [...uses.names, ...matched, ...Object.keys(archive?.env ?? {})]), ...given };
+      const matched = all.filter((name) => uses.patterns.some((one) => one.test(name)));
+      const hidden = mayReadAny(uses, compiled) ? ofLocalRun : [];
+      const names = [...uses.names, ...matched, ...hidden, ...Object.keys(archive?.env ?? {})];
+      const listed = { ...picked(system, names), ...given };
       const init = await job
         .run(
           { bundle: compiled.bundle, listed, system, isComputed: uses.isComputed, mustRepeat },
@@ -186,8 +191,14 @@ export async function initScript(
   // As in k6, an archive's options replace the script's, and a K6_ variable also works if it is given with `-e`.
   const variables = { ...context.env, ...(includesSystem ? given : {}) };
   const sources = { exported: archive?.options ?? init.options, variables, flags: k6?.flags ?? flags, k6 };
-  const computesNames = uses.isComputed && includesSystem && !mayTakeAll;
-  return { ...compiled, init, opened, env, fromSystem, computesNames, sources };
+  const computesNames = uses.isComputed && includesSystem && ofLocalRun.length === 0;
+  const envOfPlan = mayReadAny(uses, compiled) ? withUnsent(env, system, flags) : env;
+  return { ...compiled, init, opened, env, envOfPlan, fromSystem, computesNames, sources };
+}
+
+/** Returns true if an iteration may read a variable that the script's text does not name. */
+function mayReadAny({ isComputed }: VisibleUses, { bundle }: CompiledScript): boolean {
+  return isComputed || bundle.packages !== undefined;
 }
 
 /** Turns an error in an option into one that names the script. */

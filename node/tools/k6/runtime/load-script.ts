@@ -1,6 +1,7 @@
 // Loads the script of a plan from the files of its run.
 
 import { posix } from "node:path";
+import { UNSENT } from "../../../engine/recording/unsent.ts";
 import { NO_INPUTS, type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Bundle } from "./contract.ts";
@@ -17,7 +18,8 @@ export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Sc
 
 function load(plan: Plan, resources: RunResources): Script {
   const { bundle, options } = plan.script!;
-  const env = { ...plan.script!.env, ...agentVariables(resources) };
+  const { [UNSENT]: unsent = "", ...sent } = plan.script!.env;
+  const env = { ...sent, ...agentVariables(resources) };
   const readFile = (path: string): Uint8Array => {
     // A file of --include has the shortest form of its path.
     const name = [path, posix.normalize(path)].find((each) => Object.hasOwn(resources.files, each));
@@ -29,6 +31,6 @@ function load(plan: Plan, resources: RunResources): Script {
     );
   };
   const code = JSON.parse(Buffer.from(readFile(bundle)).toString()) as Bundle;
-  const script: Script = new Script({ bundle: code, env, options, isInspected: false, resources, readFile });
+  const script: Script = new Script({ bundle: code, env, unsent, options, isInspected: false, resources, readFile });
   return script;
 }

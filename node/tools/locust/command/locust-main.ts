@@ -8,9 +8,9 @@ import { printable } from "../../../common/printable.ts";
 import { MessageProcess, type OnOutput } from "../../../engine/child/process.ts";
 import type { Letter } from "../../../engine/mailbox/mail-schema.ts";
 import type { Inspection } from "../loader/inspection.ts";
+import type { Options } from "../loader/options.ts";
 import type { MasterKind } from "../plan/types.ts";
 import { errorOfFault, type Fault, pythonCommand } from "../runtime/python.ts";
-import type { Options } from "./flags.ts";
 
 /** The parsed options and a description of the locustfiles. Python sends this just before Locust starts its runner. */
 export interface Started {

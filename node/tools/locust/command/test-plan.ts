@@ -14,8 +14,8 @@ import { parseZones } from "../../../loader/options/zones.ts";
 import { overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
 import { overrideThresholds } from "../../../loader/threshold-flags.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
+import type { Options } from "../loader/options.ts";
 import { planOf } from "../loader/plan.ts";
-import type { Options } from "./flags.ts";
 
 /** @throws LoadswarmError USAGE without a host; PlanError */
 export function loadedOf(

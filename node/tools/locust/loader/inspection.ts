@@ -1,10 +1,12 @@
 // Imports the locustfiles with Locust in the user's Python, to find their user classes, load shape and other files.
 
 import { usageError } from "../../../common/errors.ts";
+import type { OwnOption } from "../../../common/locust-form.ts";
 import { findPython } from "../../../engine/programs/find-python.ts";
 import type { Context } from "../../../loader/source.ts";
 import type { MasterKind } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
+import type { Options } from "./options.ts";
 
 /** Time limit for importing a locustfile, which may load a large model or table. An upload times out at two minutes. */
 const TIMEOUT_MS = 100_000;
@@ -40,18 +42,24 @@ export interface Inspection {
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;
-  /** The environment variables that the locustfiles read: exact `names`, and `prefixes` of names that they may read. */
-  readonly variables: { readonly names: readonly string[]; readonly prefixes: readonly string[] };
+  /** The environment variables that the locustfiles read: exact `names`, and `prefixes` of names that they may read. `ofFiles` have a value in the test's own files. */
+  readonly variables: Readonly<Record<"names" | "prefixes" | "ofFiles", readonly string[]>>;
+  /** What Locust's configuration files and variables set. Only `inspect` gives this, and only for a user. */
+  readonly configured?: { readonly options: Options; readonly ownOptions: readonly OwnOption[] };
   /** What the locustfiles expect of a master. Null if they use none of Locust's distributed features. */
   readonly master: { readonly kind: MasterKind; readonly names: readonly string[] } | null;
 }
 
-/** Inspects `files`, which are absolute paths. Throws a LoadswarmError if Python, Locust or a file cannot be loaded. */
+/**
+ * Inspects `files`, which are absolute paths. With `given`, Locust's configuration decides all settings but those.
+ * @throws LoadswarmError if Python, Locust or a file cannot be loaded
+ */
 export async function inspect(
   files: readonly string[],
   settings: object & Pick<Written, "env">,
   cwd: string,
   { options, origin, env, log }: Pick<Context, "options" | "origin" | "env" | "log">,
+  given?: readonly string[],
 ): Promise<Inspection> {
   if (origin !== "user" && !options.python) {
     const hint = "Start the agent with --allow-scripts and --python PATH, a Python that has Locust.";
@@ -65,7 +73,7 @@ export async function inspect(
     module: "inspect_file",
     cwd,
     env: { ...inherited, ...Object.fromEntries(own) },
-    input: { settings: { ...settings, files }, isOffline: origin === "upload" },
+    input: { settings: { ...settings, files, given }, isOffline: origin === "upload" },
     timeoutMs: TIMEOUT_MS,
     onOutput: (text) => log({ level: "info", text }),
   });

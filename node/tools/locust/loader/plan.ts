@@ -5,10 +5,10 @@ import { usageError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/programs/find-python.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, filesIn, withProjectFiles } from "../../../loader/files/project-files.ts";
-import { includedVariables, picked, systemVariables } from "../../../loader/options/environment.ts";
+import { includedVariables, picked, systemVariables, withUnsent } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { MASTER_KINDS } from "../plan/types.ts";
-import { mayTravel, REPLACEABLE } from "../plan/variables.ts";
+import { mayTravel, OF_FILES, REPLACEABLE } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 import { withPackages } from "./packages.ts";
@@ -47,11 +47,13 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
   const paths = [...new Set([...inspection.files, ...draft.included, ...certificatesOf(written, cwd)])].sort();
   const root = commonFolder([cwd, ...pythonPath, ...paths.map((path) => dirname(path))]);
   const nameOf = (path: string): string => relative(root, path).replaceAll(sep, "/") || ".";
-  const env = {
+  const sent = {
     ...(shell && variablesOf(inspection, shell, written)),
     ...(shell && picked(systemVariables(shell), includedVariables(options, shell))),
     ...written.env,
   };
+  // On this machine, Python inherits all variables.
+  const env = returnsFiles ? withUnsent(sent, systemVariables(shell), options) : sent;
   const locust = {
     ...(returnsFiles && { returnsFiles }),
     ...written,
@@ -108,8 +110,13 @@ function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: 
   const matched = Object.keys(shell).filter((name) => variables.prefixes.some((prefix) => name.startsWith(prefix)));
   const read = [...new Set([...variables.names, ...matched])].sort();
   const names = read.filter((name) => mayTravel(name) && !Object.hasOwn(env, name));
-  if (names.length === 0) return {};
-  return { ...picked(systemVariables(shell), names), [REPLACEABLE]: names.join(" ") };
+  const lacking = names.filter((name) => shell[name] === undefined);
+  const ofFiles = variables.ofFiles.filter((name) => mayTravel(name) && shell[name] === undefined);
+  return {
+    ...picked(systemVariables(shell), names),
+    ...(lacking.length > 0 && { [REPLACEABLE]: lacking.join(" ") }),
+    ...(ofFiles.length > 0 && { [OF_FILES]: ofFiles.join(" ") }),
+  };
 }
 
 /** Returns the warning for a run without a master, such as a detached run, or null if the locustfile needs none. */

@@ -16,7 +16,8 @@ import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { isLocustfile } from "../plan/file-name.ts";
 import { settingsOf } from "../plan/types.ts";
-import { inspect, type Written } from "./inspection.ts";
+import { inspect, type Inspection, type Written } from "./inspection.ts";
+import { settingsOf as settingsOfOptions } from "./options.ts";
 import { type Draft, noMasterWarning, planOf } from "./plan.ts";
 
 /** These flags change requests, so they cannot apply to a locustfile. Each value is a hint on what to do instead. */
@@ -42,8 +43,14 @@ export const read: Reader = async (input, context) => {
     if (exists(file)) new CodeSize().add(named, statSync(file).size);
     readBlob(file, "Give the path of a locustfile.", undefined, named);
   }
-  const host = options.target ?? written.locust.host ?? (written["target"] as string) ?? options["target-url"];
-  const locust = { ...written.locust, ...overridesOf(options, written.locust), ...(host && { host }), file: files };
+  const ownHost = options.target ?? written.locust.host ?? (written["target"] as string | undefined);
+  const settled = (configured: Written): Written => {
+    const host = ownHost ?? configured.host ?? options["target-url"];
+    const both = { ...configured, ...written.locust };
+    if (configured["options"]) both["options"] = { ...configured["options"], ...(written.locust["options"] as object) };
+    return { ...both, ...overridesOf(options, both), ...(host && { host }), file: files };
+  };
+  const locust = settled({});
   // The settings are checked before the user's code runs.
   const { plan } = parseOrThrow(JSON.stringify({ name: written["name"], locust }), input.shownName, null);
   const cwd = origin === "agent" ? folder : process.cwd();
@@ -52,11 +59,12 @@ export const read: Reader = async (input, context) => {
     origin === "upload"
       ? filesIn(cwd)
       : [...matching(locust.include ?? [], folder), ...matching(options.include ?? [], cwd)];
-  const inspection = await inspect(files, settingsOf(plan), cwd, context);
+  const given = [...Object.keys({ ...written.locust, ...overridesOf(options, {}) }), ...(ownHost ? ["host"] : [])];
+  const inspection = await inspect(files, settingsOf(plan), cwd, context, origin === "user" ? given : undefined);
   if (inspection.shape !== null && Object.keys(overridesOf(options, {})).some((key) => key !== "env"))
     context.warn("the file's LoadTestShape decides the number of users, so --vus and --spawn-rate may have no effect");
   const loaded = planOf(inspection, {
-    document: { ...written, locust },
+    document: { ...written, locust: settled(configuredOf(inspection, context)) },
     cwd,
     included,
     hostFlag: "--target",
@@ -68,6 +76,21 @@ export const read: Reader = async (input, context) => {
   const inputs = isPlan && input.name !== "-" ? [input.name, ...loaded.files] : loaded.files;
   return { loaded: { ...loaded, files: inputs }, document: JSON.parse(loaded.document) };
 };
+
+/** Returns the settings that Locust's configuration files and `LOCUST_*` variables make. */
+function configuredOf({ configured, shape }: Inspection, { warn }: Context): Written {
+  if (configured === undefined) return {};
+  const { options, ownOptions } = configured;
+  if (options.csv_prefix ?? options.html_file ?? options.json_file)
+    warn("Locust's configuration names files for its results, which only `loadswarm locust` writes");
+  const { users, spawnRate, options: passedOn, ...rest } = settingsOfOptions(options, ownOptions, shape !== null);
+  return {
+    ...rest,
+    ...(options.num_users !== undefined && { users }),
+    ...((options.spawn_rate ?? options.hatch_rate) !== undefined && { spawnRate }),
+    ...(Object.keys(passedOn as object).length > 0 && { options: passedOn }),
+  };
+}
 
 function documentOf(input: Input, { options, env }: Context): Draft["document"] {
   const { document } = parseOrThrow(input.text(), input.name, null, null, variablesOf(options, env));

@@ -1,12 +1,13 @@
-// Chooses a locustfile's environment variables on an agent. --env overrides the agent's values, which override the
-// values from the user's shell.
+// Chooses a locustfile's environment variables on an agent. The agent's value applies only where the user has none.
 
 import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** This entry of `locust.env` lists the variables that an agent may override with its own values. */
+/** This entry of `locust.env` lists the variables that the test reads and that an agent may fill in. */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
+/** This entry lists those that the test sets itself or has in a file such as `.env`. An agent's value would hide them. */
+export const OF_FILES = "LOADSWARM_OF_FILES";
 
 /** A letter about files has this in place of the number of a process. */
 export const FILE_CHANNEL = 2 ** 20;
@@ -24,24 +25,29 @@ const OF_THE_PROCESS = /^(LOADSWARM_.*|PYTHON.*|(DY)?LD_.*|LC_.*|PATH|HOME|LANG|
 const OF_THE_OUTPUTS = /^(AWS|AZURE|GOOGLE|OTEL|K6)_/;
 
 export function mayTravel(name: string): boolean {
-  return /^[A-Za-z_]\w*$/.test(name) && !OF_THE_PROCESS.test(name) && !NETWORK_VARIABLE.test(name);
+  return /^[A-Za-z_][\w.-]*$/.test(name) && !OF_THE_PROCESS.test(name) && !NETWORK_VARIABLE.test(name);
 }
 
 /**
- * Merges a plan's variables with the agent's `own`. The agent's value wins for the names listed under `REPLACEABLE`.
+ * Merges a plan's variables with the agent's `own`, which fill the gaps for the names under `REPLACEABLE` and in `shared`.
  * Any publisher can list any name there, so a value that may be a secret is withheld unless the agent's operator has
- * put its name in `shared`.
+ * put its name in `shared`. `stayedBehind` says whether the user has a value that was not sent and that matters to a reader.
  */
 export function withOwn(
-  { [REPLACEABLE]: listed = "", ...planned }: Variables,
+  { [REPLACEABLE]: listed = "", [OF_FILES]: ofFiles = "", ...planned }: Variables,
   own: Variables,
   shared: readonly string[],
+  stayedBehind: (name: string, reader: "test" | "library") => boolean = () => false,
 ): { variables: Variables; withheld: string[] } {
-  const valuesOf = (names: readonly string[]): Variables =>
-    Object.fromEntries(Object.entries(own).filter(([name]) => names.includes(name)));
   const isSecret = (name: string): boolean => OF_THE_OUTPUTS.test(name) || maskValue(name, own[name]!).includes(MASK);
-  const wanted = listed.split(" ").filter((name) => mayTravel(name) && Object.hasOwn(own, name));
+  const isGap = (name: string): boolean =>
+    Object.hasOwn(own, name) &&
+    !Object.hasOwn(planned, name) &&
+    !ofFiles.split(" ").includes(name) &&
+    // The user's own login to a cloud must not keep a library from the one that the agent's operator has shared.
+    !stayedBehind(name, isSecret(name) ? "library" : "test");
+  const wanted = listed.split(" ").filter((name) => mayTravel(name) && isGap(name));
   const withheld = wanted.filter((name) => isSecret(name) && !shared.includes(name));
-  const replaced = wanted.filter((name) => !withheld.includes(name));
-  return { variables: { ...valuesOf(shared), ...planned, ...valuesOf(replaced) }, withheld };
+  const given = [...shared.filter(isGap), ...wanted.filter((name) => !withheld.includes(name))];
+  return { variables: { ...Object.fromEntries(given.map((name) => [name, own[name]])), ...planned }, withheld };
 }

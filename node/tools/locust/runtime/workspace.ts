@@ -6,6 +6,7 @@ import { rootCertificates } from "node:tls";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { type FolderOptions, RunFolder } from "../../../engine/child/run-folder.ts";
 import type { Installed, ProgramSettings, Variables } from "../../../engine/programs/program.ts";
+import { isUnsent, UNSENT } from "../../../engine/recording/unsent.ts";
 import type { RunInputs } from "../../../engine/resources.ts";
 import { systemBundle } from "../../../net/system-trust.ts";
 import { AUTHORITIES } from "../../../plan/own-files.ts";
@@ -46,7 +47,9 @@ export function createWorkspace(
   const network = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLE.test(name));
   const base = python.isLocal ? {} : { ...Object.fromEntries(network), ...fresh };
   const shared = python.isLocal ? Object.keys(process.env) : (python.sharedVariables ?? []);
-  const { variables, withheld } = withOwn(locust.env, process.env, shared);
+  const { variables, withheld } = withOwn(locust.env, process.env, shared, (name, reader) =>
+    isUnsent(locust.env[UNSENT] ?? "", name, reader),
+  );
   const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
   return {
     cwd: join(root, locust.cwd),

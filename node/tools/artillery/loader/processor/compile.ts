@@ -20,6 +20,7 @@ import { compileOnce } from "../../../../loader/cache/compile-once.ts";
 import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { COMPUTING_MODULES, HARMLESS_MODULES, HOST, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
+import { withWatchedVariables } from "./watched-variables.ts";
 
 export interface Compiled {
   readonly code: string;
@@ -39,6 +40,7 @@ interface Setting {
   readonly builder: Builder;
   readonly folder: string;
   readonly isConfined: boolean;
+  readonly isWatched: boolean;
   readonly nodeSide: NodeSide;
 }
 
@@ -71,10 +73,16 @@ export function findProcessor(path: string): string | null {
 }
 
 /**
- * `entry` is null for a test without a processor. Paths in errors are relative to `folder`.
+ * `entry` is null for a test without a processor. Paths in errors are relative to `folder`. If `isWatched`, the
+ * modules show their variables to the runtime.
  * @throws LoadswarmError SCRIPT_FAILED, PLAN_INVALID
  */
-export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
+export async function compileProcessor(
+  entry: string | null,
+  folder: string,
+  isConfined: boolean,
+  isWatched = false,
+): Promise<Compiled> {
   if (entry === null) {
     const map = '{"version":3,"sources":[],"names":[],"mappings":""}';
     const unused = { refused: new Map(), usesFs: false };
@@ -82,12 +90,13 @@ export async function compileProcessor(entry: string | null, folder: string, isC
   }
   return compileOnce({
     // An upload is stored in another folder each time.
-    settings: isConfined ? null : ["artillery", entry, folder],
-    compile: (builder) => compile(builder, entry, folder, isConfined),
+    settings: isConfined ? null : ["artillery", entry, folder, isWatched],
+    compile: (builder) => compile(entry, { builder, folder, isConfined, isWatched }),
   });
 }
 
-async function compile(builder: Builder, entry: string, folder: string, isConfined: boolean): Promise<Compiled> {
+async function compile(entry: string, given: Omit<Setting, "nodeSide">): Promise<Compiled> {
+  const { builder, folder, isConfined } = given;
   const nodeSide = new NodeSide(folder, {
     builder,
     options: FOR_BROWSERS,
@@ -99,7 +108,7 @@ async function compile(builder: Builder, entry: string, folder: string, isConfin
       ),
     refusalOf: (path) => (isConfined ? refusalOf(path, folder) : null),
   });
-  const setting = { builder, folder, isConfined, nodeSide };
+  const setting = { ...given, nodeSide };
   let compiled = await bundle(entry, setting, FOR_NODE);
   if (compiled.refused.size > 0) {
     // The packages that have stayed with the processor work in their builds for browsers, as axios does.
@@ -181,7 +190,8 @@ function packagesPlugin(nodeSide: NodeSide): Plugin {
 }
 
 /** The plugin adds to `sources` and `refused`, which become the fields of `Compiled`. */
-function importsPlugin({ folder, isConfined }: Setting, sources: Texts, refused: Texts): Plugin {
+function importsPlugin(setting: Setting, sources: Texts, refused: Texts): Plugin {
+  const { folder, isConfined } = setting;
   const size = new CodeSize();
   const setup: Plugin["setup"] = (plugin) => {
     plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
@@ -208,23 +218,28 @@ function importsPlugin({ folder, isConfined }: Setting, sources: Texts, refused:
       if (refusal !== null) return { errors: [{ text: refusal }] };
       if (extname(path) === ".node") return { errors: [{ text: addonText(`the package ${packageOf(path) ?? path}`) }] };
       size.add(relative(".", path), statSync(path).size);
-      return loadModule(path, isConfined, sources);
+      return loadModule(path, setting, sources);
     });
   };
   return { name: "processor", setup };
 }
 
 /** Loads a module and inlines its `__dirname`, `__filename` and `import.meta`, which bundling would lose. */
-async function loadModule(path: string, isConfined: boolean, sources: Texts): Promise<OnLoadResult | undefined> {
+async function loadModule(
+  path: string,
+  { isConfined, isWatched }: Setting,
+  sources: Texts,
+): Promise<OnLoadResult | undefined> {
   const bytes = readFileSync(path);
   const isOwn = packageOf(path) === null && extname(path) !== ".json";
   const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
   checkNesting(relative(".", path), whole);
   if (extname(path) === ".json") return undefined;
   // In an uploaded processor, disable source map comments, or esbuild would read any file that such a comment names.
-  const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
+  const written = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
   const loader = path.endsWith("ts") ? "ts" : "js";
-  if (isOwn) sources.set(path, text);
+  if (isOwn) sources.set(path, written);
+  const text = isOwn && isWatched ? await withWatchedVariables(path, written, loader) : written;
   if (!OWN_PLACE.test(text)) return { contents: text, loader };
   const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
   const places = { __dirname: meta.dirname, __filename: path, "import.meta": meta };

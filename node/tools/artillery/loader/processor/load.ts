@@ -11,6 +11,7 @@ import type { LoadedPlan } from "../../../../loader/files/plan-file.ts";
 import { matching } from "../../../../loader/files/project-files.ts";
 import { checkTls } from "../../../../loader/files/referenced-files.ts";
 import {
+  allIfLocal,
   includedVariables,
   inTermsOfK6,
   OF_ONE_MACHINE,
@@ -18,9 +19,9 @@ import {
   systemVariables,
   usesOf,
   type Variables,
+  withUnsent,
 } from "../../../../loader/options/environment.ts";
 import type { Context } from "../../../../loader/source.ts";
-import { LIMITS } from "../../../../plan/defaults.ts";
 import { tlsFiles } from "../../../../plan/files.ts";
 import { parsePlan } from "../../../../plan/parse.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -89,9 +90,8 @@ export async function loadWithProcessor(
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
   if (entry === null) survey.checkVariables([script.values, variables]);
   noteUnavailable(compiled, code, configAt.below("processor"));
-  const read = [...script.variables, ...init.read];
-  const named = [...read, ...includedVariables(flags, env), ...variablesIn(JSON.stringify(flows) + code)];
-  const sent = picked(system, [...(entry !== null && isOnlyHere(flags) ? allOf(system) : []), ...named]);
+  const read = [...script.variables, ...init.read, ...includedVariables(flags, env)];
+  const sent = variablesFor(JSON.stringify(flows) + code, entry !== null, read, system, flags);
   if (context.origin === "agent") checkShared(JSON.stringify(written), sent, configAt);
   const custom = new CustomMetrics(code);
   const thresholds = flags.command === undefined ? thresholdsFor(written, env, load.users, custom, configAt) : {};
@@ -238,7 +238,8 @@ async function inspect(
   // Create the job first, so that the sandbox starts up while the processor is compiled.
   const job = new Job<InitInput, InitOutput, LogLine>(INIT_JOB);
   try {
-    const compiled = await compileProcessor(entry, folder, origin === "upload");
+    // Agents know their own plan by its hash, so other code would make an upgrade start a second run.
+    const compiled = await compileProcessor(entry, folder, origin === "upload", origin !== "agent");
     const init = await initialise(job, entry, compiled, input, files, log);
     if (compiled.usesFs) files.addNamed(compiled.sources);
     return { compiled, init };
@@ -257,15 +258,17 @@ function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place)
   if (writer !== undefined) at.note(`calls ${writer}, which throws, because a processor cannot write files`);
 }
 
-/** The commands that start their own agents set `agents`. The console would show the variables of the plan. */
-function isOnlyHere({ agents, to, ui }: ArtilleryFlags & { agents?: number; to?: unknown; ui?: boolean }): boolean {
-  return agents !== undefined && !to && !ui;
-}
-
-/** On this machine a processor and its packages get the whole environment, as under Artillery, if a plan can hold it. */
-function allOf(system: Variables): string[] {
-  const names = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
-  return names.length <= LIMITS.variables ? names : [];
+/** Returns the variables of the plan. `text` has the flows and the code, and `read` the names that are sent in any case. */
+function variablesFor(
+  text: string,
+  hasProcessor: boolean,
+  read: string[],
+  system: Variables,
+  flags: ArtilleryFlags,
+): Variables {
+  const named = [...read, ...variablesIn(text)];
+  if (!hasProcessor && !usesOf(inTermsOfK6(text)).isComputed) return picked(system, named);
+  return withUnsent(picked(system, [...allIfLocal(system, flags), ...named]), system, flags);
 }
 
 /** Refuses machine-specific and random values, because agents that publish a file must all produce the same plan. */
@@ -288,7 +291,9 @@ function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: stri
 
 /** Returns the environment variables that `text` refers to by name. Only those are sent to the agents. */
 function variablesIn(text: string): ReadonlySet<string> {
-  return usesOf(inTermsOfK6(text)).names;
+  // A template takes the hyphen of `$env.my-var` as a part of the name.
+  const odd = Array.from(text.matchAll(/\{\{\s*\$(?:env|processEnvironment)\.([\w-]+)/g), ([, name]) => name!);
+  return new Set([...odd, ...usesOf(inTermsOfK6(text)).names]);
 }
 
 function thresholdsFor(

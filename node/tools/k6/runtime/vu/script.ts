@@ -7,6 +7,7 @@ import { unpacked } from "../../../../common/packed-json.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { awaitingStackOf } from "../../../../engine/javascript/stacks.ts";
 import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
+import { missWatcher, type OnMiss } from "../../../../engine/recording/unsent.ts";
 import type { LogLine, RunResources } from "../../../../engine/resources.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import type { Refusal } from "../../../../net/guard.ts";
@@ -21,6 +22,8 @@ const require = createRequire(import.meta.url);
 export interface ScriptSource {
   readonly bundle: Bundle;
   readonly env: Readonly<Record<string, string>>;
+  /** The list of the variables that have stayed with the user. */
+  readonly unsent?: string;
   /** The script's options, under k6's names. Empty if `isInspected` is true. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly resources: RunResources;
@@ -61,6 +64,7 @@ export class Script {
   hasReadAgentValue = false;
   /** The latest scope, through which a secret is fetched. The init code has no scope of its own. */
   host: Host | null = null;
+  readonly #onMiss: OnMiss;
   #namedVariables: ReadonlySet<string> | undefined;
   #setup: { readonly data: string | null; readonly json: string | null } | null = null;
   readonly #texts = new Map<string, string>();
@@ -72,7 +76,8 @@ export class Script {
     this.source = source;
     this.program = new Program(source.bundle);
     this.options = vuOptionsOf(source.options);
-    this.packages = packagesOf(source, this.misses);
+    this.#onMiss = missWatcher(source.unsent ?? "", this.misses, source.resources);
+    this.packages = packagesOf(source, this.#onMiss);
   }
 
   /**
@@ -92,7 +97,7 @@ export class Script {
     this.#namedVariables ??= new Set(
       Array.from(this.source.bundle.code.matchAll(/(?:__ENV|process\.env)\.(\w+)/g), ([, one]) => one!),
     );
-    if (!this.#namedVariables.has(name)) this.misses.noteVariable(name);
+    if (!this.#namedVariables.has(name)) this.#onMiss(name, "test");
   };
 
   /** Returns a new copy of what setup or its latest renewal returned. */
@@ -131,7 +136,7 @@ export class Script {
   }
 }
 
-function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
+function packagesOf(source: ScriptSource, onMiss: OnMiss): Packages | null {
   const { bundle, env, resources, isInspected } = source;
   if (bundle.packages === undefined) return null;
   // Packages see the script's folder as the root and as their working directory. What they find during the inspection
@@ -145,7 +150,7 @@ function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
   const { Packages } =
     require("../../../../engine/javascript/packages.ts") as typeof import("../../../../engine/javascript/packages.ts");
   return new Packages(bundle.packages, {
-    env: isInspected ? env : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
+    env: isInspected ? env : watchUnset({ ...env }, (name) => onMiss(name, "library")),
     cwd: "/",
     readFile,
     onRefusedWrite: (reason) => resources.abort(reason, true),

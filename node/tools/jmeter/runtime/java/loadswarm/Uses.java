@@ -4,7 +4,9 @@
 package loadswarm;
 
 import java.io.File;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
+import java.security.*;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.regex.Pattern;
@@ -32,6 +34,8 @@ final class Uses {
   private final Path root;
   private final List<Path> programs = List.of(Path.of(System.getProperty("java.home")),
       Path.of(System.getProperty("jmeter.home")).toAbsolutePath());
+  /** The hashes of the names that have stayed with the user (engine/recording/unsent.ts). */
+  private final String unsent = Objects.requireNonNullElse(System.getenv("LOADSWARM_UNSENT"), "");
   private final Set<Use> known = ConcurrentHashMap.newKeySet();
   private final Queue<Use> fresh = new ConcurrentLinkedQueue<>();
   /** True while this class itself looks at a file, which the security manager reports too. */
@@ -52,6 +56,7 @@ final class Uses {
     uses.look(root, false);
     uses.fresh.clear();
     Map<String, String> real = new HashMap<>(System.getenv());
+    real.remove("LOADSWARM_UNSENT");
     // Replace the map behind both forms of `System.getenv`, because a script may keep it and look a name up later.
     FieldUtils.writeField(System.getenv(), "m", new AbstractMap<String, String>() {
       @Override
@@ -91,7 +96,25 @@ final class Uses {
     if (known.contains(new Use("unset", name))) return;
     String reader = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
         .filter(className -> !OF_PLATFORM.matcher(className).lookingAt()).findFirst().orElse(""));
-    note(OF_TEST.matcher(reader).find() ? "unset" : "unsetInLibraries", name);
+    boolean isOfTest = OF_TEST.matcher(reader).find();
+    if (unsent.contains((isOfTest ? "" : "@") + hashOf(name))) awaitEnd(name);
+    note(isOfTest ? "unset" : "unsetInLibraries", name);
+  }
+
+  /** Has the run aborted, and never returns, because JMeter would catch an exception and send the request all the same. */
+  private void awaitEnd(String name) {
+    fresh.add(new Use("unset", name));
+    Link.send(Link.object("kind", "unsent", "name", name));
+    new Semaphore(0).acquireUninterruptibly();
+  }
+
+  private static String hashOf(String name) {
+    try {
+      byte[] digest = MessageDigest.getInstance("SHA-256").digest(name.getBytes(StandardCharsets.UTF_8));
+      return HexFormat.of().formatHex(digest, 0, 5);
+    } catch (NoSuchAlgorithmException impossible) {
+      throw new IllegalStateException(impossible);
+    }
   }
 
   private static boolean isInScript() {

@@ -16,7 +16,7 @@ from typing import Any, NoReturn
 
 from . import loading, pipe
 from .csv_formula import protect_csv_files
-from .description import as_json, describe, describe_option
+from .description import changed_options, describe, describe_option
 from .project_files import ProjectFiles
 
 # These option values keep Locust's `main` from opening a port or forking a process.
@@ -125,24 +125,6 @@ class Command:
                 next(words, None)
         return kept
 
-    def _options(self) -> dict[str, Any]:
-        """Returns the values of Locust's options that differ from their defaults, with times in seconds."""
-        from locust.util.timespan import parse_timespan
-
-        changed = {}
-        for action in self._actions:
-            value = getattr(self._given, action.dest, None)
-            if value is None or (action.option_strings and str(value) == str(action.default)):
-                continue
-            if action.dest in ("run_time", "stop_timeout", "step_time") and isinstance(value, str):
-                try:
-                    value = parse_timespan(value)
-                except ValueError:
-                    hint = "Write a time such as 20, 20s, 3m or 1h20m."
-                    fail({"message": f"{max(action.option_strings, key=len)} {value} is not a time", "hint": hint})
-            changed[action.dest] = as_json(value)
-        return changed
-
     def _create_runner(self, environment: Any) -> Any:
         from locust.runners import LocalRunner
 
@@ -155,7 +137,7 @@ class Command:
         pipe.send(
             {
                 "kind": "loaded",
-                "options": self._options(),
+                "options": changed_options(self._actions, self._given),
                 "ownOptions": [describe_option(action, self._given) for action in self._own_actions],
                 "inspection": describe(environment, self._own_actions, self._locustfiles, self._project),
             }

@@ -8,6 +8,7 @@ from typing import Any
 
 from .distributed import use_of_master
 from .imports import imported
+from .loading import in_seconds
 from .owners import name_of
 from .project_files import ProjectFiles, modules_named_in, trees_of
 
@@ -75,6 +76,16 @@ def describe(
         "variables": project.variables.collect(trees_of(files["files"]), files["files"]),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }
+
+
+def changed_options(actions: list[argparse.Action], options: argparse.Namespace) -> dict[str, Any]:
+    """Returns the values of Locust's options that differ from their defaults, with times in seconds."""
+    changed = {}
+    for action in actions:
+        value = getattr(options, action.dest, None)
+        if value is not None and not (action.option_strings and str(value) == str(action.default)):
+            changed[action.dest] = as_json(in_seconds(action, value))
+    return changed
 
 
 def describe_option(action: argparse.Action, options: argparse.Namespace) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import sys
 from typing import Any
 
 from . import loading, pipe
-from .description import describe
+from .description import changed_options, describe, describe_option
 from .project_files import ProjectFiles
 
 
@@ -22,4 +22,12 @@ def main(job: dict[str, Any]) -> None:
         sys.addaudithook(refuse_connections)
     locustfiles = [os.path.abspath(file) for file in job["settings"]["files"]]
     loaded = loading.load(job["settings"])
-    pipe.send(describe(loaded.environment, loaded.own_actions, locustfiles, project, job["settings"]["durationMs"]))
+    seconds = loaded.environment.parsed_options.run_time
+    duration_ms = None if seconds is None else 1000 * seconds
+    inspection = describe(loaded.environment, loaded.own_actions, locustfiles, project, duration_ms)
+    if loaded.configured is not None:
+        inspection["configured"] = {
+            "options": changed_options(loaded.actions, loaded.configured),
+            "ownOptions": [describe_option(action, loaded.configured) for action in loaded.own_actions],
+        }
+    pipe.send(inspection)

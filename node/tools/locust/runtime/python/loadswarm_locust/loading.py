@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import copy
 import gc
 import importlib.machinery
 import importlib.util
@@ -21,6 +22,19 @@ MIN_LOCUST_VERSION = (1, 1)
 #: The garbage collector's threshold. A few dozen requests in flight exceed the default of 700 objects, so Python would
 #: collect constantly. A higher value would leave cyclic garbage in memory for longer.
 YOUNG_OBJECTS = 5000
+#: Maps each key of a plan's `locust` to the fields of `parsed_options` that it sets.
+_FIELDS = {
+    "host": ["host"],
+    "classes": ["user_classes"],
+    "tags": ["tags"],
+    "excludeTags": ["exclude_tags"],
+    "users": ["num_users"],
+    "spawnRate": ["spawn_rate", "hatch_rate"],
+    "duration": ["run_time"],
+    "stopTimeout": ["stop_timeout"],
+    "resetStats": ["reset_stats"],
+    "logLevel": ["loglevel"],
+}
 _FOREIGN = (sysconfig.get_path("stdlib"), os.path.dirname(__file__), "<", "src/gevent")
 
 
@@ -41,6 +55,10 @@ class Loaded:
     all_classes: dict[str, Any]
     #: The arguments that the files have added to the parser.
     own_actions: list[argparse.Action]
+    #: Locust's own arguments.
+    actions: list[argparse.Action]
+    #: The options as Locust's configuration files and variables set them, if those were read.
+    configured: argparse.Namespace | None
 
 
 def import_locust() -> Any:
@@ -143,7 +161,10 @@ def load(
     settings: dict[str, Any],
     create_runner: Callable[[Any], object] = lambda environment: environment.create_local_runner(),
 ) -> Loaded:
-    """Loads locustfiles. `settings` needs only the key `files`."""
+    """Loads locustfiles. `settings` needs only the key `files`.
+
+    If it has `given`, a list of the plan's keys, Locust's configuration files and variables decide all other settings.
+    """
     locust = import_locust()
     sys.argv = ["locust"]
     sys.path[:0] = map(os.path.abspath, settings.get("pythonPath", []))
@@ -160,16 +181,22 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
     from locust.env import Environment
 
     all_classes = _user_classes(locust, settings["files"], modules)
-    chosen = settings.get("classes") or list(all_classes)
-    if unknown := [name for name in chosen if name not in all_classes]:
-        raise LoadError(f"there is no user class {', '.join(unknown)}", f"The classes are {', '.join(all_classes)}.")
-    parser, own_actions = _parser()
+    reads_configuration = "given" in settings
+    parser, own_actions = _parser(reads_configuration)
     # Locust's command imports locust-plugins by itself, so a test may use its options without naming it.
-    if {_dest_of(name) for name in settings.get("options", {})} - {action.dest for action in parser._actions}:
+    unknown_dests = {_dest_of(name) for name in settings.get("options", {})} - {each.dest for each in parser._actions}
+    if unknown_dests or (reads_configuration and _has_unknown_settings(parser, own_actions)):
         with suppress(ModuleNotFoundError):
             importlib.import_module("locust_plugins")
-            parser, own_actions = _parser()
-    options = _options(parser, own_actions, settings)
+            parser, own_actions = _parser(reads_configuration)
+    parsed, rest = _parsed(parser, own_actions, reads_configuration)
+    if rest:
+        message = f"Locust's configuration has {rest[0].split('=')[0]}, which is no option of Locust or the locustfile"
+        raise LoadError(message, "Correct locust.conf or pyproject.toml. Locust refuses it too.")
+    options = _options(copy.copy(parsed), parser._actions, own_actions, settings)
+    chosen = options.user_classes or list(all_classes)
+    if unknown := [name for name in chosen if name not in all_classes]:
+        raise LoadError(f"there is no user class {', '.join(unknown)}", f"The classes are {', '.join(all_classes)}.")
     shapes = {name: value() for name, value in _members(modules) if _is_shape(locust, value)}
     arguments = {
         "user_classes": [all_classes[name] for name in dict.fromkeys(chosen)],
@@ -198,7 +225,8 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
             environment.update_user_class(config)
     if getattr(options, "equal_weights", False):
         environment.assign_equal_weights()
-    return Loaded(environment, all_classes, own_actions)
+    actions = [action for action in parser._actions if action not in own_actions]
+    return Loaded(environment, all_classes, own_actions, actions, parsed if reads_configuration else None)
 
 
 def _members(modules: list[ModuleType]) -> list[tuple[str, Any]]:
@@ -230,25 +258,68 @@ def _user_classes(locust: Any, paths: list[str], modules: list[ModuleType]) -> d
     return classes
 
 
-def _parser() -> tuple[Any, list[argparse.Action]]:
+def _parser(reads_configuration: bool) -> tuple[Any, list[argparse.Action]]:
     import locust
     from locust import argument_parser
 
-    parser = argument_parser.get_empty_argument_parser(default_config_files=[])
+    files: dict[str, Any] = {} if reads_configuration else {"default_config_files": []}
+    parser = argument_parser.get_empty_argument_parser(**files)
     argument_parser.setup_parser_arguments(parser)
     count = len(parser._actions)
     locust.events.init_command_line_parser.fire(parser=parser)
     return parser, parser._actions[count:]
 
 
-def _options(parser: Any, own_actions: list[argparse.Action], settings: dict[str, Any]) -> Any:
+def _has_unknown_settings(parser: Any, own_actions: list[argparse.Action]) -> bool:
+    known = {"LOCUST_USER_CLASSES", *(getattr(action, "env_var", None) for action in parser._actions)}
+    has_variable = any(name.startswith("LOCUST_") and name not in known for name in os.environ)
+    return has_variable or bool(_parsed(parser, own_actions, True)[1])
+
+
+def _parsed(parser: Any, own_actions: list[argparse.Action], reads_configuration: bool) -> tuple[Any, list[str]]:
+    """Returns the options, and the settings that the parser does not know."""
+
+    def refuse(message: str) -> None:
+        raise LoadError(
+            f"Locust cannot read its settings: {message}", "Correct its configuration or LOCUST_ variables."
+        )
+
     required = [action for action in own_actions if action.required]
     for action in required:
         action.required = False
-    names = {getattr(action, "env_var", None) for action in own_actions}
-    options = parser.parse_args([], env_vars={name: value for name, value in os.environ.items() if name in names})
+    names = {getattr(action, "env_var", None) for action in (parser._actions if reads_configuration else own_actions)}
+    parser.error = refuse
+    parsed: tuple[Any, list[str]] = parser.parse_known_args(
+        [], env_vars={name: value for name, value in os.environ.items() if name in names}
+    )
     for action in required:
         action.required = True
+    return parsed
+
+
+def in_seconds(action: argparse.Action, value: Any) -> Any:
+    """Converts the value of an option that is a time, which some versions of Locust leave as text."""
+    from locust.util.timespan import parse_timespan
+
+    if action.dest not in ("run_time", "stop_timeout", "step_time") or not isinstance(value, str):
+        return value
+    try:
+        return parse_timespan(value)
+    except ValueError:
+        message = f"{max(action.option_strings, key=len)} {value} is not a time"
+        raise LoadError(message, "Write a time such as 20, 20s, 3m or 1h20m.") from None
+
+
+def _options(
+    options: Any, actions: list[argparse.Action], own_actions: list[argparse.Action], settings: dict[str, Any]
+) -> Any:
+    """Puts the settings into the parsed options."""
+    open_fields = {name for key in _FIELDS.keys() - settings.get("given", _FIELDS) for name in _FIELDS[key]}
+    configured = {
+        action.dest: in_seconds(action, value)
+        for action in actions
+        if action.dest in open_fields and (value := getattr(options, action.dest, None))
+    }
     duration_ms = settings.get("durationMs")
     vars(options).update(
         locustfile=",".join(settings["files"]),
@@ -265,6 +336,7 @@ def _options(parser: Any, own_actions: list[argparse.Action], settings: dict[str
         loglevel=settings.get("logLevel", "INFO"),
         headless=True,
     )
+    vars(options).update(configured)
     by_name = {action.dest: action for action in own_actions}
     for written, value in settings.get("options", {}).items():
         name = _dest_of(written)

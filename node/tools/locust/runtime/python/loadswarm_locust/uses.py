@@ -18,6 +18,8 @@ from .loading import is_own_file
 
 #: Beyond this many uses, the earlier ones are forgotten, and so are reported again if they recur.
 MAX_REMEMBERED = 200_000
+#: Code that reads a variable which stayed with the user waits this long for the abort of the run, and then fails.
+_ABORT_SECONDS = 30
 #: Libraries look here, and in hidden files such as ~/.netrc, for the settings of a machine.
 _OF_MACHINE = re.compile(r"/(proc|sys|dev|usr|lib\w*|s?bin|etc)/|.*/\.")
 #: These modules work on files for their callers.
@@ -91,6 +93,7 @@ class Uses:
         #: The test has asked for these in vain. If it creates and reads one, it would have read the user's instead.
         self._absent: set[str] = set()
         self._is_looking = False
+        self._unsent = os.environ.pop("LOADSWARM_UNSENT", "")
         self.imports = MissedImports()
 
     def install(self) -> None:
@@ -108,8 +111,22 @@ class Uses:
 
     def _on_unset(self, name: str, is_own: bool) -> None:
         # The command has read Locust's own variables, and their values are in the plan.
-        if is_own or not name.startswith("LOCUST_"):
-            self._note("unset" if is_own else "unsetInLibraries", name)
+        if not is_own and name.startswith("LOCUST_"):
+            return
+        if self._unsent and variables.is_unsent(self._unsent, name, is_own):
+            self._await_abort(name)
+        self._note("unset" if is_own else "unsetInLibraries", name)
+
+    def _await_abort(self, name: str) -> None:
+        """Does not raise at once, because the test might catch that and go on with a fallback."""
+        import gevent
+
+        from . import pipe
+
+        self._note("unset", name)
+        pipe.send({"kind": "unsent", "name": name})
+        gevent.sleep(_ABORT_SECONDS)
+        raise gevent.GreenletExit(f"the variable {name} was not sent")
 
     def end_loading(self) -> None:
         """Forgets the uses that all processes have in common."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import hashlib
 import os
 import re
 import sys
@@ -18,6 +19,15 @@ _ACCESS = ("environ", "getenv", "expandvars")
 _LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
 #: A file up to this size may hold settings, so its words count. A larger one has data, which would match by chance.
 _MAX_SETTINGS_BYTES = 64 * 1024
+#: Matches a line of `.env` or `settings.ini` that gives a variable a value.
+_DEFINITION = re.compile(r"""^[ \t]*(?:export[ \t]+)?([A-Z][A-Z\d_]*)[ \t]*=[ \t]*["']?[^\s"'#]""", re.MULTILINE)
+#: Matches a name that may be that of a credential. Two common words can meet by chance, so they send none of those.
+_LIKE_A_CREDENTIAL = re.compile("TOKEN|SECRET|PASS|PWD|KEY|AUTH|CREDENTIAL|SESSION|COOKIE", re.IGNORECASE)
+
+
+def is_unsent(hashes: str, name: str, is_own: bool) -> bool:
+    """Returns whether the user has a variable that was not sent and matters to its reader (recording/unsent.ts)."""
+    return ("" if is_own else "@") + hashlib.sha256(name.encode(errors="replace")).hexdigest()[:10] in hashes
 
 
 def _package_of(frame: Any) -> str:
@@ -112,10 +122,29 @@ class Reads:
         # A copy of the variables is read by names in any form, such as attributes, keywords or parts of a format.
         if is_computed:
             names |= _named_by(_words_in(files), self._inherited)
+            upper = {text.upper() for text in texts}
+            joined = (
+                name for name in self._inherited if "_" in name.strip("_") and upper >= {*name.upper().split("_")}
+            )
+            names |= {name for name in joined if not _LIKE_A_CREDENTIAL.search(name)}
+            names |= {text for text in self._inherited & texts if "-" in text or "." in text}
         # pydantic-settings puts its `env_prefix` before each field, and ignores the case.
         names |= self._inherited & {text.upper() + field for text in texts if text.endswith("_") for field in fields}
         prefixes = sorted(text for text in guessed if text.endswith("_"))
-        return {"names": sorted({*names, *guessed, *fields} - set(prefixes)), "prefixes": prefixes}
+        # This comes last, because it reads variables itself.
+        of_files = {name for name in set(os.environ) - self._inherited if os.environ[name]} | _defined_in(files)
+        read = sorted({*names, *guessed, *fields} - set(prefixes))
+        return {"names": read, "prefixes": prefixes, "ofFiles": sorted(of_files)}
+
+
+def _defined_in(files: list[str]) -> set[str]:
+    """Returns the variables of the files that a library such as decouple reads only if the environment lacks a name."""
+    names: set[str] = set()
+    for path in files:
+        if re.search(r"\.env\b|\.ini$", os.path.basename(path)) and os.path.getsize(path) <= _MAX_SETTINGS_BYTES:
+            with open(path, encoding="utf-8", errors="replace") as file:
+                names.update(_DEFINITION.findall(file.read()))
+    return names
 
 
 def _named_by(words: set[str], variables: set[str]) -> set[str]:

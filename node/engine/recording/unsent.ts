@@ -1,0 +1,44 @@
+// Lets an agent stop a test at the moment that it reads a variable which its user has and has not sent. The command would learn
+// of the miss only a second later, when the test has already sent load to its fallback.
+//
+// The plan has short hashes of those names, and no value. variables.py and Uses.java read the same list.
+
+import { hash } from "node:crypto";
+import type { RunResources } from "../resources.ts";
+import type { Misses, Reader } from "./misses.ts";
+
+/** This entry of a plan's variables holds the hashes, with spaces between them. */
+export const UNSENT = "LOADSWARM_UNSENT";
+/** This precedes the hash of a variable that holds an address. Only those matter if a library reads them. */
+export const OF_ADDRESS = "@";
+/** A thread hashes further names at each read. */
+const MAX_REMEMBERED = 1000;
+
+export const hashOfName = (name: string): string => hash("sha256", name).slice(0, 10);
+
+export function isUnsent(list: string, name: string, reader: Reader): boolean {
+  return list !== "" && list.includes((reader === "test" ? "" : OF_ADDRESS) + hashOfName(name));
+}
+
+export function unsentReason(name: string): string {
+  return `the test read the variable ${name}, which the shell that started it has but the agents lack; add --include-env ${name}`;
+}
+
+export type OnMiss = (name: string, reader: Reader) => void;
+
+/** Returns the function that a script's thread calls for each variable that is read in vain. It throws if the user has that one. */
+export function missWatcher(list: string, misses: Misses, { abort }: Pick<RunResources, "abort">): OnMiss {
+  // A script may ask in every iteration, and a hash takes a microsecond.
+  const harmless = new Set<string>();
+  return (name, reader) => {
+    if (harmless.has(name)) return misses.noteVariable(name, reader);
+    if (isUnsent(list, name, reader)) {
+      misses.noteVariable(name);
+      // The abort keeps the thread from sending, even if the script catches the error.
+      abort(unsentReason(name), true);
+      throw new Error(unsentReason(name));
+    }
+    if (harmless.size < MAX_REMEMBERED && !isUnsent(list, name, "test")) harmless.add(name);
+    misses.noteVariable(name, reader);
+  };
+}
