@@ -93,7 +93,7 @@ def gate(environment, **_):
     const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag --include-env LATE ${to}`).replace("HOST", target.url);
     const env = { TENANT: "blue", AREA: "user", LATE: "user" };
     const { code, stderr } = await ours(line, { ...place, env });
-    const expected = ["GET /blue/user/flag/user", "GET /None/shared"].flatMap((each) => Array(3).fill(each));
+    const expected = ["GET /blue/user/flag/user", "GET /withheld/shared"].flatMap((each) => Array(3).fill(each));
     assert.deepEqual([code, target.received.sort()], [3, expected], stderr);
     assert.match(stderr, /own AWS_SECRET_ACCESS_KEY may be a secret/);
   });

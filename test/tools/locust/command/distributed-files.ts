@@ -90,7 +90,7 @@ TENANT = os.getenv("TENANT", "default")
 class Settings:
     worker_count = test_start = 3
 ${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ["GIVEN"], os.getenv("late".upper(), "unset")]))
-        self.client.get("/".join(["", os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["SHOP_TOKEN"]]))
+        self.client.get("/".join(["", os.getenv("AWS_SECRET_ACCESS_KEY", "withheld"), os.environ["SHOP_TOKEN"]]))
         self.environment.process_exit_code = Settings.worker_count`)}`,
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),
   "one-quits.py":
