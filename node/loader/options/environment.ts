@@ -4,6 +4,7 @@ import { usageError } from "../../common/errors.ts";
 import { VARIABLE_NAME } from "../../engine/recording/misses.ts";
 import { hashOfName, OF_ADDRESS, UNSENT } from "../../engine/recording/unsent.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import type { Place } from "./spec.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -100,13 +101,6 @@ const OF_THE_MACHINE = new RegExp(
 );
 
 export const describesMachine = (name: string): boolean => OF_THE_MACHINE.test(name) || OF_ONE_MACHINE.test(name);
-
-/** Says where a test will run. The commands that start their own agents set `agents`, and those that only read it set nothing. */
-export type Place = {
-  readonly agents?: number;
-  readonly to?: unknown;
-  readonly ui?: boolean;
-};
 
 /**
  * Returns the names of all variables if the test stays on this machine, where it gets them as under its own tool. Returns none

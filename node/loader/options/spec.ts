@@ -134,3 +134,10 @@ const split = (text: string): string[] =>
     .split(",")
     .map((each) => each.trim())
     .filter((each) => each !== "");
+
+/** Says where a test will run. The commands that start their own agents set `agents`, and those that only read it set nothing. */
+export type Place = {
+  readonly agents?: number;
+  readonly to?: unknown;
+  readonly ui?: boolean;
+};

@@ -1,8 +1,7 @@
 // Defines loadswarm's flags for Artillery files. Artillery's --config and -e are renamed, as loadswarm uses both
 // itself.
 
-import type { Place } from "../../loader/options/environment.ts";
-import { flag, type Values } from "../../loader/options/spec.ts";
+import { flag, type Place, type Values } from "../../loader/options/spec.ts";
 
 export const ARTILLERY_OPTIONS = [
   flag("environment", "string", "NAME", "apply this entry of an Artillery file's config.environments"),

@@ -1,7 +1,6 @@
 // The flags that commands accept for k6 scripts. They have k6's names, and override the script's options.
 
-import type { Place } from "../../loader/options/environment.ts";
-import type { OptionSpec, Values } from "../../loader/options/spec.ts";
+import type { OptionSpec, Place, Values } from "../../loader/options/spec.ts";
 import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "./plan/option-table.ts";
 import type { UrlSource } from "./plan/url-sources.ts";
 

@@ -73,7 +73,8 @@ it("gives a file no secret of the agent that its operator has not shared, whatev
   const [own, names] = [{ ...secrets, TENANT: "blue" }, Object.keys(secrets)];
   const planned = { [REPLACEABLE]: Object.keys(own).join(" "), DB_PASSWORD: "user" };
   const variables = { TENANT: "blue", DB_PASSWORD: "user" };
-  assert.deepEqual(withOwn(planned, own, []), { variables, withheld: names.slice(2) });
+  const withheld = names.slice(2).filter((name) => name !== "DB_PASSWORD");
+  assert.deepEqual(withOwn(planned, own, []), { variables, withheld });
   assert.deepEqual(withOwn(planned, own, names), { variables: { ...own, DB_PASSWORD: "user" }, withheld: [] });
 });
 

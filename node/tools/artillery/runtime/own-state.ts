@@ -1,13 +1,11 @@
 // Finds the lists and counters of a processor's modules that its users use up. Each load thread has its own copy of them.
 
 import { types } from "node:util";
-import { firstNames } from "../../../summary/format.ts";
 
 /** Of an object, only this many members are compared, down to this depth. More would take CPU time from the users. */
 const [MAX_MEMBERS, MAX_DEPTH] = [50, 2];
 /** A number from here on is a time, such as the end of a token's life, and no counter. */
 const MAX_COUNTER = 1e9;
-const MAX_NAMED = 5;
 
 export class OwnState {
   readonly #getters = new Map<string, () => unknown>();
@@ -31,7 +29,7 @@ export class OwnState {
     for (const name of used) this.#before!.delete(name);
     if (used.length === 0) return null;
     return (
-      `Each load thread has its own ${firstNames(used, MAX_NAMED)}, which the users use up or count in. Users in different ` +
+      `Each load thread has its own ${used.join(", ")}, which the users use up or count in. Users in different ` +
       "threads may get the same values. Put the data into a payload with `order: sequence`, which the swarm divides."
     );
   }

@@ -23,7 +23,7 @@ def main(job: dict[str, Any]) -> None:
     locustfiles = [os.path.abspath(file) for file in job["settings"]["files"]]
     loaded = loading.load(job["settings"])
     seconds = loaded.environment.parsed_options.run_time
-    duration_ms = None if seconds is None else 1000 * seconds
+    duration_ms = None if seconds is None else round(1000 * seconds)
     inspection = describe(loaded.environment, loaded.own_actions, locustfiles, project, duration_ms)
     if loaded.configured is not None:
         inspection["configured"] = {
