@@ -139,7 +139,7 @@ class Buyer(HttpUser):
 `,
   }),
   jmeter({ read, fallback, path }) {
-    const script = `String url = ${read}; vars.put("base", url != null ? url : props.getProperty("base", System.getProperty("base", "${fallback}")));`;
+    const script = `url = ${read}; if (url == null) url = "\${__P(base,${fallback})}"; vars.put("base", url);`;
     const choose = element("JSR223PreProcessor", "choose", { scriptLanguage: "beanshell", script });
     return { "plan.jmx": jmx(group({ loops: 2 }, choose, http(fallback, `\${base}${path}`))) };
   },
