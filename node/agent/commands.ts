@@ -139,7 +139,7 @@ export class Commands {
       ...zoneWarnings(parsed.plan, memberViews(this.#shell.machine)),
     ];
     const hash = planHash(parsed.document);
-    // Whoever queues a plan expects a run after the earlier ones, so that request never joins one. A permit has a key.
+    // A user who queues a plan expects a run after the earlier ones, so that request never joins one. A permit has a key.
     const isQueued = parsed.plan.start.queue === true;
     const ownKey = key ?? (isQueued && permit === null ? crypto.randomUUID() : null);
     const request = { plan: parsed.plan, planHash: hash, key: ownKey, permit };

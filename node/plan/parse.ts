@@ -2,7 +2,6 @@
 
 import * as v from "valibot";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
-import { bareDurations } from "./bare-durations.ts";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
 import { type Environment, environmentOf, fillSettings } from "./normalise/environment.ts";
@@ -18,6 +17,7 @@ import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
 import { isUsedAsText } from "./syntax/text-values.ts";
 import { type PlanTool, toolOfDocument } from "./tools.ts";
 import type { Plan } from "./types.ts";
+import { bareDurations } from "./warnings/bare-durations.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
 import { leftoverVariables, mistakenBodies, uniqueTags } from "./warnings/written.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { peakVus } from "../../node/engine/threads/vu-limit.ts";
-import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/bare-durations.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { DURATION_PATTERN } from "../../node/plan/syntax/units.ts";
+import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/warnings/bare-durations.ts";
 import { TOOLS } from "../../node/tools/table.ts";
 import { flow, plan } from "./plan-text.ts";
 

@@ -2,7 +2,6 @@
 
 import { REASON } from "../../common/reasons.ts";
 import type { Failure, Summary } from "../../core/summary-type.ts";
-import { isRedirect } from "../../protocols/http/redirect.ts";
 import { QUEUE_ADVICE, takerText } from "../other-runs.ts";
 import { sentence } from "../words.ts";
 import { isHeldUpByTarget } from "./happened.ts";
@@ -225,7 +224,8 @@ export function hintFor({ kind, status, reason }: Cause, summary?: Summary): str
   const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
   if (match !== undefined) return match[2];
   if (kind === "status" && status === 401 && summary?.renewals !== undefined) return DESPITE_RENEWAL;
-  if (kind === "status" && isRedirect({ status }) && summary?.hasCode !== true) return redirectHint(status);
+  if (kind === "status" && status > 300 && status < 400 && status !== 304 && summary?.hasCode !== true)
+    return redirectHint(status);
   if (kind === "status") return BY_STATUS[status] ?? null;
   if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
   const advice = adviceFor(kind);

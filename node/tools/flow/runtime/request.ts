@@ -15,7 +15,7 @@ import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
 import type { Finish } from "../../../protocols/http/sent-body.ts";
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../../../protocols/table.ts";
-import { type Expectation, expectationOf } from "./expectation.ts";
+import { type Expectation, expectationOf } from "./checks/expectation.ts";
 import type { CompiledPayload, PayloadContext } from "./payload.ts";
 import { compileQuery } from "./values/query.ts";
 import { type Compile, compileTemplate, type Template } from "./values/template.ts";

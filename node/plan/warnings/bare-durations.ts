@@ -1,9 +1,9 @@
 // Finds durations without a unit. People mean seconds by them as often as milliseconds, so a user's plan must say which.
 
-import type { Format } from "./format.ts";
-import type { Problem } from "./syntax/diagnostics.ts";
-import type { Values } from "./syntax/is-map.ts";
-import { matching } from "./warnings/written.ts";
+import type { Format } from "../format.ts";
+import type { Problem } from "../syntax/diagnostics.ts";
+import type { Values } from "../syntax/is-map.ts";
+import { matching } from "./written.ts";
 
 /** The places of a plan that hold a duration, and whose schema accepts a number. */
 export const DURATION_PATHS: readonly string[] = [

@@ -1,9 +1,9 @@
 // Says what a step takes for a success if it has no check of the status.
 
-import type { Evaluation } from "../../../engine/session/evaluation.ts";
-import type { RequestStep, Scenario } from "../../../plan/types.ts";
-import type { Exchange } from "../../../protocols/contract/driver.ts";
-import { isRedirect } from "../../../protocols/http/redirect.ts";
+import type { Evaluation } from "../../../../engine/session/evaluation.ts";
+import type { RequestStep, Scenario } from "../../../../plan/types.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
+import { isRedirect } from "../../../../protocols/http/redirect.ts";
 
 export type Expectation = Pick<Evaluation, "isExpected" | "notesCookies">;
 
