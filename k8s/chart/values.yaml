@@ -83,11 +83,11 @@ options: {}
 # LOADSWARM_REMOTE_WRITE_TOKEN_FILE: /etc/loadswarm/secrets/token.
 secrets: loadswarm-secrets
 
-# With this, a Job publishes "plan" or "script" once, during `helm install`. It needs "operators", "api" with the host
+# A Job publishes "plan" or "script" once, during `helm install`. It needs "operators", "api" with the host
 # loadswarm-api, and the Secret loadswarm-operator with the keys token and operator.key.
-# Without it, the agents publish the test unsigned, and every new swarm repeats it, as when a node pool comes back. A test
+# With false, the agents publish the test unsigned, and every new swarm repeats it, as when a node pool comes back. A test
 # that was stopped is repeated too, unless history.claim has kept its run.
-publishOnce: false
+publishOnce: true
 
 # This YAML plan starts as soon as its start.minAgents agents have joined.
 plan: ""

@@ -62,8 +62,8 @@ describe("the Helm chart", { skip }, () => {
     });
   }
 
-  it("leaves the test of publishOnce to a Job that only the installation runs", () => {
-    const test = { publishOnce: true, "script.source": "export default () => {}", "script.env": { A: "$(B)" } };
+  it("leaves its test to a Job that only the installation runs", () => {
+    const test = { "script.source": "export default () => {}", "script.env": { A: "$(B)" } };
     assert.throws(() => templated(test), /needs operators/);
     const objects = templated({ ...test, operators: [OPERATOR], api: { enabled: true, hosts: ["loadswarm-api"] } });
     const job = find(objects, "Job/loadswarm-publish");
@@ -94,6 +94,7 @@ describe("the Helm chart", { skip }, () => {
         Array.isArray(value) ? value.toSorted((a, b) => String(a.name).localeCompare(String(b.name))) : value,
       );
     const actual = templated({
+      publishOnce: false,
       "script.source": readFileSync(join(K8S, "components/script/script.js"), "utf8"),
       "script.env": { TARGET: "http://loadswarm-target.loadswarm.svc.cluster.local:8080" },
       runSecrets: "loadswarm-run-secrets",
@@ -201,6 +202,7 @@ describe("the Helm chart", { skip }, () => {
     const read = (name: string) => readFileSync(join(K8S, "components/locust", name), "utf8");
     const actual = templated({
       locust: { enabled: true },
+      publishOnce: false,
       plan: read("plan.yaml"),
       files: { "locustfile.py": read("locustfile.py") },
       options: { LOADSWARM_MIN_AGENTS: "2" },
@@ -267,7 +269,8 @@ describe("the Helm chart", { skip }, () => {
   });
 
   it("replaces the pods when an option, the plan, the script or a file changes, and not for another size", () => {
-    const checksumOf = (values: Fields) => podsOf(templated(values))[0]!.metadata["annotations"][CHECKSUM];
+    const checksumOf = (values: Fields) =>
+      podsOf(templated({ publishOnce: false, ...values }))[0]!.metadata["annotations"][CHECKSUM];
     const changes = [{ allowScripts: true }, { plan: "a" }, { plan: "a", files: { f: "b" } }, { "script.source": "a" }];
     const checksums = [{}, ...changes, { "script.source": "b" }].map(checksumOf);
     assert.equal(new Set(checksums).size, checksums.length);
@@ -290,7 +293,14 @@ describe("the Helm chart", { skip }, () => {
     };
     const [labels, annotations] = [{ team: "qa" }, { owner: "qa" }];
     const common = { commonLabels: labels, commonAnnotations: annotations, plan: "a", priorityClassName: "batch" };
-    const all = templated({ ...pod, ...added, ...common, "image.digest": digest, "demo.enabled": true });
+    const all = templated({
+      publishOnce: false,
+      ...pod,
+      ...added,
+      ...common,
+      "image.digest": digest,
+      "demo.enabled": true,
+    });
     assert.deepEqual(all.flatMap(errorsOf), []);
     for (const { metadata } of all) assert.partialDeepStrictEqual(metadata, { labels, annotations });
     for (const name of ["DaemonSet/loadswarm", "Deployment/loadswarm-extra"]) {
@@ -383,6 +393,7 @@ describe("the Helm chart", { skip }, () => {
     options: { LOADSWARM_REMOTE_WRITE_HISTOGRAMS: "classic" },
     secrets: "o",
     plan: "name: p\n",
+    publishOnce: false,
     clusterDomain: "corp.example",
     podMonitor: true,
     priorityClass: true,
