@@ -58,8 +58,6 @@ export interface PhaseResult {
   readonly outcome: "passed" | "failed" | "aborted";
   /** This is the JSON text that setup returned, or null. */
   readonly data: string | null;
-  /** The first few credentials in `data`. The phase's own thread finds them, because searching a large result takes long. */
-  readonly credentials?: readonly string[];
   /** The error message with secrets masked, or "" if the phase passed. */
   readonly error: string;
   readonly timedOut?: true;

@@ -1,21 +1,19 @@
 // Decides when an agent stores an ended run and copies it to other agents, and lists stored runs with those in memory.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
 import { within } from "../../common/within.ts";
 import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import { awaitsTurn } from "../../core/runs/queue-record.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
-import { withOutcome } from "../../summary/judging/judge.ts";
+import { maskedDocument } from "../../plan/credentials/document.ts";
 import { hasEnded } from "../../summary/state.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import { latestFirst, type RunView } from "../run-view.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { COPIES, Keepers } from "./keepers.ts";
-import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
 import {
   bestOf,
@@ -185,7 +183,7 @@ export class History {
 
   /** Returns the plan of a run that is still in memory, with its credentials masked. */
   planOf(record: RunRecord): unknown {
-    return masked(record).plan;
+    return maskedDocument(record.spec.document);
   }
 
   /** Adds verdicts to the runs that the swarm remembers, and adds stored runs until there are `limit` in all. */
@@ -355,18 +353,13 @@ export class History {
 }
 
 function storedRunOf(record: RunRecord, summary: Summary, judgement: Judgement | undefined): StoredRun {
-  const { plan, mask } = masked(record);
-  const judged = judgement && { judgement: mask(judgement) };
-  const hidden = mask(summary);
-  // The outcome quotes only the start of a long name, in which a credential would no longer be recognised.
-  const shown = isDeepStrictEqual(hidden, summary) ? hidden : withOutcome(hidden);
   return {
     schema: SCHEMA,
     publishedAtMs: publishedAtOf(record),
     level: record.spec.level ?? 0,
-    summary: shown,
-    plan,
-    ...judged,
+    summary,
+    plan: maskedDocument(record.spec.document),
+    ...(judgement && { judgement }),
   };
 }
 

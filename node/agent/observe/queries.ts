@@ -2,8 +2,8 @@
 
 import { setMaxListeners } from "node:events";
 import { orElse } from "../../common/or-else.ts";
-import { maskOf } from "../../engine/recording/secret-mask.ts";
 import type { Network } from "../../net/network.ts";
+import { maskOf } from "../../plan/credentials/mask.ts";
 import { mapOrEmpty } from "../../plan/syntax/is-map.ts";
 import { MAX_QUERIES } from "../../plan/syntax/observe.ts";
 import type { Prometheus } from "../../plan/types.ts";

@@ -2,7 +2,7 @@
 
 import { EXIT } from "../../common/errors.ts";
 import { allocateArena, type ArenaMemory } from "../../engine/recording/arena.ts";
-import { maskOf } from "../../engine/recording/secret-mask.ts";
+import { Credentials } from "../../engine/recording/credentials.ts";
 import { SeriesReader } from "../../engine/recording/series-reader.ts";
 import { shapeOf } from "../../engine/recording/shape.ts";
 import type { Phase, RunInputs, RunResources } from "../../engine/resources.ts";
@@ -16,7 +16,7 @@ import { type GuardPolicy, TargetGuard } from "../../net/guard.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { type Masking, NO_MASKING, Secrets } from "./secrets.ts";
+import { NO_MASKING, Secrets } from "./secrets.ts";
 import { Transcript } from "./transcript.ts";
 
 export interface DebugInput {
@@ -38,21 +38,18 @@ export function job(input: DebugInput, host: Host): Promise<number> {
 
 class DebugRun {
   readonly #input: DebugInput;
-  readonly #files: Host["files"];
   readonly #transcript: Transcript;
-  readonly #masking: Masking;
-  #setupData: string | null = null;
+  /** All sections share these, so that each masks the credentials that those before it have found. */
+  readonly #resources: { -readonly [Key in keyof RunResources]: RunResources[Key] };
   /** Set when the script aborts or when setup or teardown fails. No further scenario runs after that. */
   #exitCode: number | null = null;
 
   constructor(input: DebugInput, { files, emit }: Host) {
     const { plan, showsSecrets, hasFullBodies } = input;
-    const hidden = showsSecrets ? [] : Object.values(input.secrets);
-    const mask = maskOf(hidden);
-    const masking = showsSecrets ? NO_MASKING : new Secrets(plan, hidden);
+    this.#resources = { files, secrets: input.secrets, setupData: null, log() {}, abort() {} };
+    const { mask } = showsSecrets ? new Credentials() : Credentials.of(this.#resources, plan);
+    const masking = showsSecrets ? NO_MASKING : new Secrets(plan, mask);
     this.#input = input;
-    this.#masking = masking;
-    this.#files = files;
     this.#transcript = new Transcript((text) => emit(mask(text)), { masking, hasFullBodies }, plan);
   }
 
@@ -73,8 +70,8 @@ class DebugRun {
     this.#transcript.beginSection(title, plan[phase] ?? (phase === "renew" ? plan.setup : undefined) ?? []);
     await this.#inContext(0, async (context) => {
       const { outcome, data, error } = await runtimeOf(plan).runPhase!(phase, plan, context, true);
-      if (phase !== "teardown") this.#setupData = data;
-      if (data !== null) this.#masking.learnSetup(data);
+      if (phase !== "teardown") this.#resources.setupData = data;
+      context.arena.series.credentials.addSetup(data);
       if (outcome === "aborted") this.#abort(error);
       if (outcome !== "failed") return;
       this.#transcript.fail(`${title} failed: ${error}`);
@@ -99,12 +96,12 @@ class DebugRun {
     scenario: number,
     body: (context: SessionContext, memory: ArenaMemory, aborted: Promise<void>) => Promise<void>,
   ): Promise<void> {
-    const { plan, secrets } = this.#input;
+    const { plan } = this.#input;
     const observer = this.#transcript;
     const aborted = Promise.withResolvers<void>();
-    const log = limitedLog({}, (line) => observer.log(line));
+    const log = limitedLog(String, (line) => observer.log(line));
     const abort = (reason: string): void => aborted.resolve(this.#abort(reason));
-    const resources: RunResources = { files: this.#files, secrets, setupData: this.#setupData, log, abort };
+    const resources = Object.assign(this.#resources, { log, abort });
     const memory = allocateArena(shapeOf(plan));
     const guard = new TargetGuard(this.#input.guard);
     const context = standaloneContext(plan, { run: "debug", guard, memory, resources, scenario, observer });

@@ -1,11 +1,9 @@
 // Masks credentials in the output of `debug`. Once a value is recognised as a credential, it is masked everywhere.
 
-import { credentialsIn } from "../../engine/recording/concealed.ts";
-import { type Mask, maskOf } from "../../engine/recording/secret-mask.ts";
-import { maskCredentials } from "../../engine/session/masking.ts";
-import { allRequestsOf } from "../../plan/requests.ts";
+import { maskCredentials, type RunMask } from "../../engine/session/masking.ts";
+import { credentialVariablesOf } from "../../plan/credentials/sources.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
-import type { Capture, Plan } from "../../plan/types.ts";
+import type { Plan } from "../../plan/types.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 
 export interface Masking {
@@ -14,8 +12,6 @@ export interface Masking {
   /** Records the credentials in a response's headers, which are given as alternating names and values. */
   learnHeaders(headers: readonly string[]): void;
   learnCapture(variable: string, value: string): void;
-  /** Records the credentials in the JSON that the setup returned. */
-  learnSetup(data: string): void;
   text(text: string): string;
   /** Masks `value`, which belongs to the header, JSON member or setting called `name`. */
   value(name: string, value: string): string;
@@ -26,7 +22,6 @@ export const NO_MASKING: Masking = {
   learnRequest() {},
   learnHeaders() {},
   learnCapture() {},
-  learnSetup() {},
   text: (text) => text,
   value: (_, value) => value,
   capture: (_, value) => value,
@@ -45,21 +40,16 @@ const NO_REQUEST: PreparedRequest = {
   keepBody: false,
 };
 
-/** Matches a variable that a template assigns to a query parameter, a form field or a JSON member. */
-const ASSIGNMENT = /([\w.-]{1,100})(?:=|"\s*:\s*"?)\{\{\s*(\w+)\s*\}\}/g;
-const VARIABLE = /\{\{\s*(\w+)\s*\}\}/g;
-
 export class Secrets implements Masking {
   readonly #variables: ReadonlySet<string>;
   /** Maps each credential seen so far to a header name, so that `maskCredentials` can treat it as a header's value. */
   readonly #seen = new Map<string, string>();
-  readonly #maskValues: Mask;
+  readonly #mask: RunMask;
   #request = NO_REQUEST;
 
-  /** `values` are the agent's secrets, which are masked whatever they look like. */
-  constructor(plan: Plan, values: readonly string[] = []) {
-    this.#maskValues = maskOf(values);
-    this.#variables = new Set(secretVariablesOf(plan));
+  constructor(plan: Plan, mask: RunMask) {
+    this.#mask = mask;
+    this.#variables = new Set(credentialVariablesOf(plan));
   }
 
   learnRequest(request: PreparedRequest): void {
@@ -79,13 +69,9 @@ export class Secrets implements Masking {
     if (this.#variables.has(variable)) this.#remember("secret", value);
   }
 
-  learnSetup(data: string): void {
-    for (const value of credentialsIn(data)) this.#remember("secret", value);
-  }
-
   text(text: string): string {
     const headers = [...this.#seen].flatMap(([value, name]) => [name, value]);
-    return maskCredentials(this.#maskValues(text), { ...this.#request, headers });
+    return maskCredentials(text, { ...this.#request, headers }, this.#mask);
   }
 
   /** Cookie names and the `authorization` scheme are not masked, because they are often the cause of a problem. */
@@ -106,22 +92,4 @@ export class Secrets implements Masking {
     this.#seen.set(value, name);
     if (this.#seen.size > MAX_REMEMBERED) this.#seen.delete(this.#seen.keys().next().value!);
   }
-}
-
-/** Yields the variables that hold credentials, as judged by their name or the fields they come from or are sent in. */
-function* secretVariablesOf(plan: Plan): Generator<string> {
-  for (const { step } of allRequestsOf(plan)) {
-    for (const capture of step.captures) if (isSecret(capture)) yield capture.variable;
-    for (const [name, template] of Object.entries(step.headers)) {
-      if (isCredentialName(name)) for (const [, variable] of template.matchAll(VARIABLE)) yield variable!;
-    }
-    for (const [, name, variable] of `${step.url} ${step.body ?? ""}`.matchAll(ASSIGNMENT)) {
-      if (isCredentialName(name!)) yield variable!;
-    }
-  }
-}
-
-function isSecret({ variable, source }: Capture): boolean {
-  const field = source.kind === "json" ? source.path : source.kind === "header" ? source.header : "";
-  return isCredentialName(variable) || isCredentialName(field);
 }

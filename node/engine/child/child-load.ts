@@ -98,6 +98,7 @@ export class ChildLoad {
     this.#moves = new AgentMoves(startAtMs, test.processes);
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
+      if (test.credentials) arena.series.credentials = test.credentials;
       const { warmUpMs } = plan;
       const isInWarmUp = (atMs: number): boolean => atMs < startAtMs + warmUpMs!;
       if (warmUpMs !== undefined) arena.series.warmUp = new WarmUp(isInWarmUp, () => this.#batchBeganMs);

@@ -11,9 +11,11 @@ import type { ChildBatch, ChildTest, FromChild } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
 /** Returns the result of setup as the test's processes get it. */
-export function setupDataOf({ setupResult }: ChildTest, inputs: RunInputs): string | null {
+export function setupDataOf({ setupResult, credentials }: ChildTest, inputs: RunInputs): string | null {
   const { setupData } = withSetupText(inputs);
-  return setupData === null ? null : (setupResult?.unpack(setupData) ?? setupData);
+  const data = setupData === null ? null : (setupResult?.unpack(setupData) ?? setupData);
+  credentials?.addSetup(data);
+  return data;
 }
 
 export class ChildPhase {
@@ -25,6 +27,7 @@ export class ChildPhase {
   constructor({ phase, plan, inputs }: PhaseJob, test: ChildTest, worker: Worker, signal: AbortSignal) {
     const memory = allocateArena(shapeOf(plan));
     const arena = new Arena(shapeOf(plan), memory);
+    if (test.credentials) arena.series.credentials = test.credentials;
     const recorder = test.recorderOf(arena, phase);
     this.#record = (batch) => {
       recorder.record(batch, 0, Date.now());
@@ -49,7 +52,7 @@ export class ChildPhase {
       signal.removeEventListener("abort", cancel);
       const reader = new SeriesReader();
       reader.add(memory.series);
-      return { ...end, error: cleanerOf({})(test.shown(end.error)), series: reader.bounded(true) };
+      return { ...end, error: cleanerOf()(test.shown(end.error)), series: reader.bounded(true) };
     });
   }
 

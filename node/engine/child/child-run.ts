@@ -40,7 +40,7 @@ export class ChildRun implements RunControl {
   readonly #test: ChildTest;
   readonly #workers: (Worker | null)[];
   readonly #log: RunLog;
-  readonly #clean = cleanerOf({});
+  readonly #clean = cleanerOf();
   readonly #refused = new Set<string>();
   readonly #end = Promise.withResolvers<void>();
   readonly #restarts: Restarts[];
@@ -67,10 +67,13 @@ export class ChildRun implements RunControl {
     this.#restarts = Array.from({ length: test.processes }, () => new Restarts());
     const workers = this.#restarts.map((_, index) => this.#start(index));
     this.#workers = [...workers];
-    this.ready = Promise.all(workers.map(({ ready }) => ready)).then(async ([hosts]) => {
-      await checkHosts(test, hosts!, options.guard);
-      await test.settle?.("loaded");
-    });
+    this.ready = Promise.all(workers.map(({ ready }) => ready)).then(
+      async ([hosts]) => {
+        await checkHosts(test, hosts!, options.guard);
+        await test.settle?.("loaded");
+      },
+      (error: Error) => Promise.reject(new Error(test.shown(error.message))),
+    );
     this.ready.catch(() => this.release());
   }
 
@@ -240,7 +243,7 @@ export class ChildRun implements RunControl {
     const isReplaced = !this.isEnding && this.#restarts[index]!.schedule(restart);
     if (hasCrashed) {
       const next = isReplaced ? " It is started again, and its users count as lost meanwhile." : "";
-      const text = `${name} has ended: ${why}.${next}`;
+      const text = `${name} has ended: ${this.#test.shown(why)}.${next}`;
       this.#log.say({ level: "error", text });
       this.#options.onError(new LoadswarmError("SCRIPT_FAILED", text, "See the log of the run."));
     }

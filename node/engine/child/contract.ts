@@ -27,6 +27,7 @@ import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
 import type { Letter } from "../mailbox/mail-schema.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { Credentials } from "../recording/credentials.ts";
 import type { LogLine, Phase } from "../resources.ts";
 import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { AboutNumbers } from "./child-ranges.ts";
@@ -116,7 +117,9 @@ export interface ChildTest {
   recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): number };
   /** Receives the messages that are specific to the tool. */
   onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
-  /** Rewrites a text from the process for the log, for example by removing the temporary folder from paths. */
+  /** The engine gives these to each recorder, and adds those that setup has returned. */
+  readonly credentials?: Credentials;
+  /** Rewrites a text from the process for the log. It masks credentials, and removes the temporary folder from paths. */
   shown(text: string): string;
   /** This is called when no process is left. */
   remove(): void;

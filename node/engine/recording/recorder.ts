@@ -19,8 +19,8 @@ import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
+import { Credentials } from "./credentials.ts";
 import type { Sampler } from "./sampler.ts";
-import { type Mask, maskOf } from "./secret-mask.ts";
 import { parseKey, spellKey } from "./series-key.ts";
 import * as layout from "./series-layout.ts";
 import { SeriesView } from "./series-view.ts";
@@ -55,6 +55,8 @@ export class Recorder {
   readonly sampler: Sampler | null = null;
   /** Set in a run with a warm-up. What it covers is recorded in series of their own. */
   warmUp: WarmUp | null = null;
+  /** These are masked in every tag and sample. A tag with `isReserved` comes from the plan, which has masked it. */
+  credentials = new Credentials();
   /** Maps the slot of a series to the slot that it has during the warm-up. */
   readonly #twins = new Map<number, number>();
   readonly #durationSlots = new Set<number>();
@@ -71,8 +73,6 @@ export class Recorder {
   readonly #reasonsByStep = new Map<string, number>();
   #folded = 0;
   readonly #values = new TagValues();
-  #secrets: Readonly<Record<string, string>> | null = null;
-  #mask: Mask = maskOf([]);
 
   constructor(memory: SharedArrayBuffer) {
     this.#memory = memory;
@@ -80,16 +80,9 @@ export class Recorder {
     this.#words = new Uint32Array(memory, 0, 2 * this.#numbers.length);
   }
 
-  /** A function that masks the secrets passed to `conceal`. Callers must apply it before they truncate a text. */
-  get mask(): Mask {
-    return this.#mask;
-  }
-
-  /** Masks these secrets in tag values from now on. Tags with `isReserved` come from the plan, which has no secrets. */
-  conceal(secrets: Readonly<Record<string, string>>): void {
-    if (secrets === this.#secrets) return;
-    this.#secrets = secrets;
-    this.#mask = maskOf(Object.values(secrets));
+  /** A function that masks the run's credentials. Callers must apply it before they truncate a text. */
+  get mask(): Credentials["mask"] {
+    return this.credentials.mask;
   }
 
   /**
@@ -97,7 +90,7 @@ export class Recorder {
    * Once the thread has too many series, a new key gets the slot of a shared overflow series (`#admitted`).
    */
   intern(key: SeriesKey, type: SeriesType): number {
-    const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.#mask(tag.value) }));
+    const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.credentials.maskTag(tag.value) }));
     return this.#intern({ metric: key.metric, tags }, type);
   }
 
@@ -276,7 +269,7 @@ export class Recorder {
     const ofRun = placeAmongSlowest(this.#numbers, slot, request.durationMs);
     const ofWindow = placeInWindow(this.#numbers, slot, request.durationMs, request.endMs);
     if (ofRun === 0 && ofWindow === 0) return;
-    const masked = { ...request, name: this.#mask(request.name) };
+    const masked = { ...request, name: this.credentials.maskTag(request.name) };
     if (ofRun !== 0) writeEntry(this.#numbers, this.#words, ofRun, masked);
     if (ofWindow !== 0) writeEntry(this.#numbers, this.#words, ofWindow, masked);
     this.#words[2 * slot + VERSION]!++;

@@ -233,7 +233,7 @@ export class TargetWatch {
     const key = this.#endpoints.has(name) || this.#endpoints.size < MAX_ENDPOINTS ? name : OTHER;
     return this.#endpoints.getOrInsertComputed(
       key,
-      () => new WatchedEndpoint(this.#watch, this.#watch.series.mask(key), this.#target, this.#failures),
+      () => new WatchedEndpoint(this.#watch, this.#watch.series.credentials.maskTag(key), this.#target, this.#failures),
     );
   }
 

@@ -272,7 +272,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const operation = this.#operation!;
     if (value === null) operation.recordMissingCapture(index, this.#request!, this.#exchange!, problem);
     const { evaluation } = operation;
-    const { observer } = this.#context;
+    const { observer, arena } = this.#context;
+    if (value !== null) arena.series.credentials.captured.add(evaluation.captures[index]!, value);
     const isMissing = observer !== null && value === null && this.#exchange!.error === null;
     const nearest = isMissing ? evaluation.nearestOf?.(index, this.#exchange!) : "";
     observer?.onCapture(evaluation.captures[index]!, value, problem, nearest);

@@ -1,9 +1,10 @@
-// Masks credentials in a target's response: anything that looks like a credential, and any that the request sent.
+// Masks credentials in a target's response: those of the run, those that the request sent, and whatever looks like one.
 
-import { isCredential, isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
+import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../../plan/credentials/mask.ts";
+import { credentialMembers, maskShapes } from "../../plan/credentials/shapes.ts";
+import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { startOf } from "../../protocols/contract/request-body.ts";
-import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
 import { withCredentials } from "./observer.ts";
 
 /** Shorter values are masked only where they follow their name, since they would also match ordinary words. */
@@ -11,50 +12,12 @@ const MIN_SECRET_CHARS = 4;
 /** Only this much of a request's body is searched for credentials, which bounds the time that masking takes. */
 const MAX_SEARCHED_CHARS = 65_536;
 
-const JWT = /\beyJ[\w-]{8,}(?:\.[\w-]*){0,4}/g;
-/** Matches a token after "Bearer" or "Basic", but not a short plain word as in "Bearer token is missing". */
-const AFTER_SCHEME = /\b(Bearer|Basic)(\s+|%20)(?![a-z]{1,15}(?:[^\w.~+/-]|\.?$|\.\s))[\w.~+/-]{6,}=*/gi;
-/** Matches a quoted key and its colon in JSON, or in the similar text that Python and JavaScript print. */
-const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
-/** Matches a string (even an escaped one inside a string), a number, or a list of these. The text may be truncated. */
-const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
-const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
-const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;
+/** `Credentials.mask`, which masks the credentials that are known to the run. */
+export type RunMask = (text: string, request: PreparedRequest | null) => string;
 
-export function maskCredentials(text: string, request: PreparedRequest | null): string {
-  const secrets = request === null ? [] : secretsOf(request);
-  return maskText(maskMembers(maskEchoes(text, secrets)))
-    .replace(JWT, MASK)
-    .replace(AFTER_SCHEME, `$1$2${MASK}`)
-    .replace(HEADER_LINE, (line, name, colon, value) => (isCredential(name, value) ? name + colon + MASK : line))
-    .replace(XML_ELEMENT, (all, tag, name, rest, value) =>
-      isCredential(name, value) ? `<${tag}${rest}>${MASK}` : all,
-    );
-}
-
-/** Yields the start and the text of each value whose member is named like a credential. */
-function* credentialMembers(text: string): Generator<readonly [at: number, value: string]> {
-  let end = 0;
-  for (const match of text.matchAll(MEMBER)) {
-    if (match.index < end || !isCredentialName(match[2]!)) continue;
-    const at = (VALUE.lastIndex = match.index + match[0].length);
-    const value = VALUE.exec(text)?.[0];
-    if (value === undefined || !isCredential(match[2]!, value)) continue;
-    end = at + value.length;
-    // Skip empty values, and lists of sentences, which are validation errors about the field rather than its value.
-    if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];
-  }
-}
-
-function maskMembers(text: string): string {
-  let masked = "";
-  let end = 0;
-  for (const [at, value] of credentialMembers(text)) {
-    const quote = /^(?:\\"|')/.exec(value)?.[0] ?? '"';
-    masked += text.slice(end, at) + quote + MASK + quote;
-    end = at + value.length;
-  }
-  return masked + text.slice(end);
+/** Call this for any text from outside before it is recorded, and before it is cut short. */
+export function maskCredentials(text: string, request: PreparedRequest | null, mask?: RunMask): string {
+  return maskShapes(maskEchoes(mask?.(text, request) ?? text, request === null ? [] : secretsOf(request)));
 }
 
 /** Returns the credentials of a request in every encoding that a target may echo, the longest first. */

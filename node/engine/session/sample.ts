@@ -3,8 +3,7 @@
 import { decodedText } from "../../bodies/decoded-text.ts";
 import { MAX_SAMPLE_BYTES } from "../../metrics/series/series.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
-import type { Mask } from "../recording/secret-mask.ts";
-import { maskCredentials } from "./masking.ts";
+import { maskCredentials, type RunMask } from "./masking.ts";
 
 /** Only this much of a text is examined. It is more than a sample holds, because masking and trimming shorten text. */
 const MAX_EXAMINED = 16 * MAX_SAMPLE_BYTES;
@@ -22,10 +21,8 @@ export function bodyTextOf(exchange: Exchange): string {
 }
 
 /** Masks a text, puts it on one line and cuts it to MAX_SAMPLE_BYTES. Masking comes first, so no secret is cut in two. */
-export function shown(text: string, request: PreparedRequest | null, mask: Mask = (plain) => plain): string {
-  const line = maskCredentials(mask(text.slice(0, MAX_EXAMINED)), request)
-    .replace(/\s+/g, " ")
-    .trim();
+export function shown(text: string, request: PreparedRequest | null, mask?: RunMask): string {
+  const line = maskCredentials(text.slice(0, MAX_EXAMINED), request, mask).replace(/\s+/g, " ").trim();
   const bytes = Buffer.allocUnsafe(MAX_SAMPLE_BYTES);
   // `write` stops before a character that does not fit.
   return bytes.toString("utf8", 0, bytes.write(line));

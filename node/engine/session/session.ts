@@ -4,7 +4,7 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { concealedOf } from "../recording/concealed.ts";
+import { Credentials } from "../recording/credentials.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import { type CallSeries, currentCall, MeasuredCall } from "./measured-call.ts";
@@ -47,7 +47,7 @@ export class Session implements CallOwner {
     this.vu = vu;
     this.mark = markOf(context.run);
     this.#scenarioKey = scenarioKeyOf(context);
-    if (context.resources !== undefined) context.arena.series.conceal(concealedOf(context.resources));
+    if (context.resources !== undefined) context.arena.series.credentials = Credentials.of(context.resources);
   }
 
   get isMeasuring(): boolean {

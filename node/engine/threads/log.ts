@@ -1,12 +1,12 @@
-// Limits the rate and the length of a run's log lines, and masks secrets in them.
+// Limits the rate and the length of a run's log lines, and masks credentials in them.
 
 import { MAX_LOG_BURST_LINES, MAX_LOG_LINE_LENGTH, MAX_LOG_LINES_PER_SECOND } from "../../budget/limits.ts";
+import type { Mask } from "../../plan/credentials/mask.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { maskConnectionStrings } from "../../plan/syntax/secrets.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { maskOf } from "../recording/secret-mask.ts";
-import type { LogLine, RunInputs } from "../resources.ts";
+import type { LogLine } from "../resources.ts";
 
 /** The number of lines that were left out is reported at most once in this time. */
 const LEFT_OUT_INTERVAL_MS = 1000;
@@ -110,9 +110,8 @@ function leftOutLine(lines: number, plan?: Plan): LogLine {
   return { level: "warn", text: `${count} left out, because an agent shows ${limitsOf(plan).perSecond} a second` };
 }
 
-/** Returns a function that masks the secrets in a text, in their common encodings too, and then cuts it short. */
-export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => string {
-  const mask = maskOf(Object.values(secrets));
+/** Returns a function that applies `mask`, masks the passwords of connection strings, and then cuts the text short. */
+export function cleanerOf(mask: Mask = (text) => text): Mask {
   return (text) => {
     const masked = maskConnectionStrings(mask(text));
     return masked.length > MAX_LOG_LINE_LENGTH ? `${masked.slice(0, MAX_LOG_LINE_LENGTH).toWellFormed()}…` : masked;
@@ -120,11 +119,8 @@ export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => stri
 }
 
 /** Returns a rate-limited log function for code outside a run. Disposing of it reports how many lines were left out. */
-export function limitedLog(
-  secrets: RunInputs["secrets"],
-  show: (line: LogLine) => void,
-): ((line: LogLine) => void) & Disposable {
-  const clean = cleanerOf(secrets);
+export function limitedLog(mask: Mask, show: (line: LogLine) => void): ((line: LogLine) => void) & Disposable {
+  const clean = cleanerOf(mask);
   const limiter = new LogLimiter((lines) => show(leftOutLine(lines)));
   const log = ({ level, text }: LogLine): void => {
     if (limiter.admits()) show({ level, text: clean(text) });

@@ -191,6 +191,9 @@ export interface PhaseSettings {
   readonly memory: ArenaMemory;
 }
 
-export type PhaseEnd = Omit<PhaseResult, "series">;
+export interface PhaseEnd extends Omit<PhaseResult, "series"> {
+  /** The first credentials in `data`. The phase's own thread finds them, because searching a large result takes long. */
+  readonly credentials?: readonly string[];
+}
 
 export type FromPhase = ReadyMessage | Notice | { readonly kind: "ended"; readonly end: PhaseEnd };

@@ -2,19 +2,23 @@
 
 import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
+import { unpacked } from "../../common/packed-json.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { TargetGuard } from "../../net/guard.ts";
+import { credentialsOfSetup } from "../../plan/credentials/sources.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { afterCancellations } from "../javascript/cancellations.ts";
-import { concealedOf, credentialsForHistory } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { withSetupText } from "../resources.ts";
 import { cleanerOf } from "./log.ts";
-import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
+import type { FromPhase, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
 import { runtimeOf } from "./tools.ts";
+
+/** The agent's main thread masks this many credentials of the result in the phase's own tags. More would hold it up. */
+const MAX_CREDENTIALS = 1000;
 
 const { phase, run, plan, inputs, guard, memory } = workerData as PhaseSettings;
 const port = parentPort!;
@@ -45,13 +49,6 @@ void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, e
   resources.flush();
   arena?.close();
   flushCompileCache();
-  post({
-    kind: "ended",
-    end: { outcome, data, error: error && cleanerOf(concealedOf(resources))(error), ...credentialsOf(data) },
-  });
+  const credentials = credentialsOfSetup(unpacked(data) ?? "null").slice(0, MAX_CREDENTIALS);
+  post({ kind: "ended", end: { outcome, data, error: cleanerOf(context.arena.series.mask)(error), credentials } });
 });
-
-function credentialsOf(data: string | null): Pick<PhaseEnd, "credentials"> {
-  const credentials = credentialsForHistory(data ?? "null");
-  return credentials.length === 0 ? {} : { credentials };
-}

@@ -8,13 +8,13 @@ import { mergeSeries } from "../../metrics/series/merge.ts";
 import { outsideScenarios, type Series, type Tag } from "../../metrics/series/series.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
+import { maskOf } from "../../plan/credentials/mask.ts";
+import { credentialsOfPlan } from "../../plan/credentials/sources.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { usesPackages } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_CANCEL_MS } from "../javascript/cancellations.ts";
 import { allocateArena, Arena, type ArenaMemory } from "../recording/arena.ts";
-import { MIN_CONCEALED_CHARS } from "../recording/concealed.ts";
-import { maskOf } from "../recording/secret-mask.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { LogLine, Phase, PhaseResult } from "../resources.ts";
@@ -43,7 +43,7 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   const thread = new Worker(new URL("./thread.mjs", import.meta.url), { workerData, name: job.phase });
   const log = new RunLog(options.onLog, job.plan);
   const exited = new Promise((resolve) => thread.once("exit", resolve));
-  const end = await endOf(thread, job, log, options);
+  const { credentials, ...end } = await endOf(thread, job, log, options);
   if (usesPackages(job.plan)) {
     // The script may have a statement to cancel on its server, as after a timeout or a stop.
     thread.postMessage("stop", []);
@@ -55,8 +55,9 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   reader.add(memory.series);
   return {
     ...end,
-    error: cleanerOf(job.inputs.secrets)(end.error),
-    series: mergeSeries(masked(reader.bounded(true), end.credentials), timingsOf(job.plan, memory)),
+    // The text of a crash has not been masked by the thread.
+    error: end.error && cleanerOf(maskOf(Object.values(job.inputs.secrets), credentialsOfPlan(job.plan)))(end.error),
+    series: mergeSeries(masked(reader.bounded(true), credentials), timingsOf(job.plan, memory)),
   };
 }
 
@@ -74,7 +75,7 @@ function timingsOf(plan: Plan, memory: ArenaMemory): readonly Series[] {
 /** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */
 function masked(series: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
   if (credentials.length === 0) return series;
-  const mask = maskOf(credentials.filter(({ length }) => length >= MIN_CONCEALED_CHARS));
+  const mask = maskOf([], credentials);
   const maskTag = (tag: Tag): Tag => (tag.isReserved ? tag : { ...tag, value: mask(tag.value) });
   const shows = ({ tags }: Series): boolean => tags.some((tag) => maskTag(tag).value !== tag.value);
   return series.filter(shows).reduce<readonly Series[]>(

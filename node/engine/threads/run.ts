@@ -29,7 +29,7 @@ import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
 import { NO_RUNNER, WaitingLoad } from "../executors/waiting.ts";
 import { Arena } from "../recording/arena.ts";
-import { concealedOf } from "../recording/concealed.ts";
+import { Credentials } from "../recording/credentials.ts";
 import { coverTime, noteScenarioEnd } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
@@ -140,6 +140,8 @@ export class RunLoad {
     const { ignoresLease, inputs = NO_INPUTS } = start;
     const resources = (this.#resources = preloaded ?? threadResources(start.run, inputs, deps.notify, start.plan));
     resources.setupData = inputs.setupData;
+    // A large result of setup is searched now, because doing so in an iteration would trip the watchdog.
+    this.#arena.series.credentials = Credentials.of(resources);
     const stop = (this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0)));
     const { setupDataAtMs } = start;
     const isRenewed = setupDataAtMs !== undefined && !ignoresLease;
@@ -256,7 +258,7 @@ export class RunLoad {
 
   renew(setupData: string | null): void {
     this.#resources.setupData = setupData;
-    this.#arena.series.conceal(concealedOf(this.#resources));
+    this.#arena.series.credentials.addSetup(setupData);
   }
 
   #timeEnds(nowMs: number): void {

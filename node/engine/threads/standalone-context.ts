@@ -4,6 +4,7 @@ import type { TargetGuard } from "../../net/guard.ts";
 import type { Plan } from "../../plan/types.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { Arena, type ArenaMemory } from "../recording/arena.ts";
+import { Credentials } from "../recording/credentials.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { RunResources } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
@@ -27,6 +28,7 @@ export interface StandaloneOptions {
 export function standaloneContext(plan: Plan, options: StandaloneOptions): SessionContext {
   const { run, guard, memory, resources, scenario = 0, observer = null } = options;
   const arena = options.arena ?? new Arena(shapeOf(plan), memory);
+  arena.series.credentials = Credentials.of(resources, plan);
   const gate = new Gate(
     () => true,
     () => {},

@@ -1,7 +1,7 @@
 // Builds a thread's `RunResources`, which forward a run's log lines and aborts to the main thread.
 
 import type { Plan } from "../../plan/types.ts";
-import { concealedOf } from "../recording/concealed.ts";
+import { Credentials } from "../recording/credentials.ts";
 import type { RunInputs, RunResources } from "../resources.ts";
 import { cleanerOf, LogLimiter } from "./log.ts";
 import type { Notice } from "./messages.ts";
@@ -20,8 +20,6 @@ export function threadResources(
   post: (notice: Notice) => void,
   plan?: Plan,
 ): ThreadResources {
-  const cleaners = new WeakMap<RunInputs["secrets"], (text: string) => string>();
-  const clean = (text: string): string => cleaners.getOrInsertComputed(concealedOf(resources), cleanerOf)(text);
   const limiter = new LogLimiter((lines) => post({ kind: "left-out", run, lines }), plan);
   const resources: ThreadResources = {
     ...inputs,
@@ -36,5 +34,6 @@ export function threadResources(
     },
     flush: () => limiter.flush(),
   };
+  const clean = cleanerOf(Credentials.of(resources, plan).mask);
   return resources;
 }

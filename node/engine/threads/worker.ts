@@ -14,7 +14,6 @@ import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../../timing/clock.ts";
 import { afterCancellations } from "../javascript/cancellations.ts";
 import { allocateArena } from "../recording/arena.ts";
-import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { NO_INPUTS, withSetupText } from "../resources.ts";
 import { beginLoading, endLoading, markOf, pulse, pulseInto, workFor } from "../session/pulse.ts";
@@ -179,8 +178,6 @@ function start(sent: StartMessage): void {
     // A thread that replaces another has not loaded the script yet.
     if (runsScripts && preloaded === undefined) loadScript(message);
     runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
-    // Find the credentials in setup's result now. Searching a large result in an iteration would trip the watchdog.
-    if (preloaded !== undefined) concealedOf(preloaded);
   });
   runs.get(message.run)!.recordPauses();
   precompiler?.prepare(message);

@@ -1,4 +1,4 @@
-// Masks the values of credentials in text that is shown: default names of steps and checks, and diagnostics.
+// Says which names are those of credentials, and masks the values that follow such a name in a text or a URL.
 
 export const MASK = "***";
 
@@ -101,6 +101,18 @@ export function maskText(text: string): string {
   return maskParameters(text, /(?:\{\{\s*\w[\w.-]*\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
     isCredential(name, whole.slice(start.length)) ? start + MASK : whole,
   );
+}
+
+/** Matches a JSON Web Token, which needs no name to be recognised. */
+export const JWT = /\beyJ[\w-]{8,}(?:\.[\w-]*){0,4}/g;
+
+/** Masks a tag's value. It is the user's own text, so only URLs, connection strings and JSON Web Tokens are searched. */
+export function maskName(name: string): string {
+  const text = name.includes("eyJ") ? name.replace(JWT, (token) => (token.includes(".") ? MASK : token)) : name;
+  // The patterns are slow, and without these characters they find nothing.
+  if (!text.includes("=") && !text.includes("@")) return text;
+  if (/^(?:[A-Z]+ )?(?:\/|\w+:\/\/)/.test(text)) return maskUrl(text);
+  return text.includes("://") ? maskText(text) : maskConnectionStrings(text);
 }
 
 /** Masks the credentials in the step or check name of a selector, such as `http_reqs{name:GET /?key=…}`. */

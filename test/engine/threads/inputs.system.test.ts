@@ -47,7 +47,7 @@ it("a renewal sees a result of setup that is in a file, and names the credential
   const text = Buffer.from(JSON.stringify({ token: "the-first-token" }));
   const file = new SharedArrayBuffer(text.length);
   text.copy(Buffer.from(file));
-  const setupData = referenceTo({ sha256: "0".repeat(64), sizeBytes: text.length, credentials: [] });
+  const setupData = referenceTo({ sha256: "0".repeat(64), sizeBytes: text.length });
   await using run = startEngine({ inputsOf: () => INPUTS });
   const inputs = { ...INPUTS, files: { [SETUP_FILE_KEY]: file }, setupData };
   const { outcome, credentials } = await run.engine.runPhase("renew", "run-1", plan, inputs);

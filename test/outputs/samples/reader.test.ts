@@ -81,7 +81,7 @@ it("gives each sample the tags of its series while the arena grows, and masks se
     post: ({ bytes }) => decoder.decode(bytes, sink),
   };
   const arena = new SamplingArena(shape, allocateArena(shape), options);
-  arena.series.conceal({ key: "open-sesame" });
+  arena.series.credentials.addSecret("open-sesame");
   const given = [...Array.from({ length: 4000 }, (_, i) => `id ${i}`), "open-sesame"];
   for (const value of given)
     arena.series.observe(

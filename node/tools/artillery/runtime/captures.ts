@@ -25,7 +25,7 @@ const readings = new WeakMap<Loose, { readonly paths: readonly unknown[]; readon
  * Applies a step's `capture` and `match` to `body`, which may be bytes, text or parsed JSON. On success, sets all captured
  * variables and returns null. On failure, sets no variable and returns the error message.
  */
-export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context }: User): string | null {
+export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context, scope }: User): string | null {
   const found: [string, unknown][] = [];
   const specs = [...listOf(options["capture"]), ...listOf(options["match"])] as Loose[];
   let document: { value: unknown } | null | undefined;
@@ -46,7 +46,10 @@ export function applyCaptures(options: Loose, body: unknown, headers: Loose, { c
       found.push([String(spec["as"]), value]);
     }
   }
-  for (const [name, value] of found) setMember(context.vars, name, value);
+  for (const [name, value] of found) {
+    setMember(context.vars, name, value);
+    if (typeof value === "string") scope.context.arena.series.credentials.captured.add(name, value);
+  }
   return null;
 }
 

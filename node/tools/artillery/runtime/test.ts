@@ -2,6 +2,7 @@
 
 import type { RequestSender } from "../../../engine/javascript/owners.ts";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
 import { missWatcher, UNSENT } from "../../../engine/recording/unsent.ts";
 import { type RunResources, agentVariables } from "../../../engine/resources.ts";
@@ -16,7 +17,6 @@ import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
 import { describeRefusal, type Refusal } from "../../../net/guard.ts";
 import { networkOf } from "../../../net/network.ts";
-import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
@@ -48,6 +48,8 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, threa
   const read = (path: string): Uint8Array | null =>
     Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
   const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
+  const { config, payloads, scenarios, before, after, variables } = bundle;
+  Credentials.of(resources, plan).add("Artillery", [config, variables, before, scenarios, after, payloads]);
   const list = (): string[] => Object.keys(resources.files);
   const misses = new Misses((pattern) => {
     const [, folder = "", ending = ""] = /^(.*)\*(.*)$/s.exec(pattern) ?? [];
@@ -202,7 +204,7 @@ export class Scope {
     return this.#calls.getOrInsertComputed(name, () => {
       const ofScenario = this.plan.scenarios.find((each) => each.name === this.name)?.tags;
       const tags = reservedTags({ ...ofScenario, scenario: this.name });
-      return new CallSeries(this.context, [...tags, { name: "name", value: maskUrl(name), isReserved: false }]);
+      return new CallSeries(this.context, [...tags, { name: "name", value: name, isReserved: false }]);
     });
   }
 

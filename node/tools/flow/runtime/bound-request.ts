@@ -68,9 +68,12 @@ export class BoundRequest {
   }
 
   #operationWith(values: readonly string[]): Operation {
+    const { mask } = this.#base.context.arena.series;
     const own = this.compiled.tags.map(([name, { constant }], i) => {
       const value = values[i]!;
-      return { name, value, isReserved: constant !== null || this.#reserved.get(name)?.has(value) === true };
+      // A constant that has come from a variable is masked like any other value.
+      const isPlanned = constant !== null && (this.compiled.step.tags?.[name] === value || mask(value) === value);
+      return { name, value, isReserved: isPlanned || this.#reserved.get(name)?.has(value) === true };
     });
     return new Operation(this.#base, [...this.#builtIn, ...own]);
   }

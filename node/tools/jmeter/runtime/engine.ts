@@ -7,6 +7,7 @@ import type { ChildTest } from "../../../engine/child/contract.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { RunFolder } from "../../../engine/child/run-folder.ts";
 import type { Variables } from "../../../engine/programs/program.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
 import { agentVariables, type RunInputs } from "../../../engine/resources.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import { networksOf } from "../../../net/guard.ts";
@@ -76,13 +77,11 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   const root = own ?? folder.root;
   const cwd = join(root, settings.cwd);
   const jars = jarsAndFolders(root, settingsOf(plan));
-  const env = {
-    ...(jmeter.isLocal ? process.env : freshVariables(folder)),
-    ...settings.env,
-    ...agentVariables(inputs),
-  };
+  const inherited = jmeter.isLocal ? process.env : freshVariables(folder);
+  const env = { ...inherited, ...settings.env, ...agentVariables(inputs) };
   const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
-  const shown = (text: string): string => (own === null ? text.replaceAll(`${root}/`, "") : text);
+  const credentials = new Credentials(inputs, plan).add("variables", env);
+  const shown = (text: string): string => credentials.mask(own === null ? text.replaceAll(`${root}/`, "") : text);
   const command = javaCommand({ home: jmeter.path, cwd, env, jars, jvm });
   return {
     subject: "the JMeter plan",
@@ -122,6 +121,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     },
     needsNoCommand: !sendsToCommand(settingsOf(plan)),
     setupResult: files,
+    credentials,
     lineOf,
     shown,
     remove: () => folder.remove(),

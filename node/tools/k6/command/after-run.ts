@@ -8,11 +8,13 @@ import { fileReason } from "../../../common/file-errors.ts";
 import { type Io, wantsColour } from "../../../common/io.ts";
 import { withoutColours } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import { withoutCredentials, withoutSecrets } from "../../../engine/recording/concealed.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
+import { maskJson, withoutSecrets } from "../../../engine/recording/setup-marks.ts";
 import type { LogLine } from "../../../engine/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { filesOf } from "../../../loader/files/plan-files.ts";
+import type { Mask } from "../../../plan/credentials/mask.ts";
 import { customMetricsOf, timeMetricsOf } from "../../../plan/script-settings.ts";
 import { readDuration } from "../../../plan/syntax/units.ts";
 import type { ScriptFlags } from "../flags.ts";
@@ -45,10 +47,12 @@ export async function afterScriptRun(
 ): Promise<boolean> {
   const exportFile = flags["summary-export"] ?? (io.env["K6_SUMMARY_EXPORT"] || null);
   if (exportFile === null && loaded.hasHandleSummary !== true) return false;
+  // A short secret would garble the numbers of the outputs, so secrets are taken out of the data instead.
+  const withoutMarks = setupData && withoutSecrets(setupData);
   const data = summaryData(summary, {
     options: loaded.plan.script!.options,
-    // A token that setup has got stays, as in k6, because handleSummary may send requests with it.
-    setupData: setupData && withoutSecrets(setupData),
+    // A token that setup has got stays, as in k6, because handleSummary may send requests with it. What it writes is masked.
+    setupData: withoutMarks,
     timeMetrics: timeMetricsOf(loaded.plan),
     declared: customMetricsOf(loaded.plan),
     isStdOutTTY: io.stdout.isTTY === true,
@@ -56,19 +60,31 @@ export async function afterScriptRun(
     noColor: !wantsColour(io.stdout, io.env),
   });
   const reshaped = flags.reshapeSummary?.(data);
-  const outputs = loaded.hasHandleSummary === true ? await handleSummary(loaded, reshaped ?? data, flags, io) : {};
+  const { mask } = Credentials.of({ files: filesOf(loaded), secrets: {}, setupData: withoutMarks }, loaded.plan);
+  const outputs =
+    loaded.hasHandleSummary === true ? await handleSummary(loaded, reshaped ?? data, flags, io, mask) : {};
   for (const [path, content] of Object.entries(outputs)) {
     try {
-      write(path, content, io);
+      write(path, typeof content === "string" ? maskOutput(content, mask) : content, io);
     } catch (error) {
       printLogLine({ level: "error", text: `handleSummary: ${(error as Error).message}` }, io);
     }
   }
   if (exportFile !== null) {
-    const shown = setupData === null ? data : { ...data, setup_data: withoutCredentials(setupData) };
-    write(exportFile, reshaped ? JSON.stringify(reshaped, null, 4) : summaryExport(shown), io);
+    write(exportFile, maskJson(reshaped ? JSON.stringify(reshaped, null, 4) : summaryExport(data), mask), io);
   }
   return Object.keys(outputs).length > 0;
+}
+
+function maskOutput(text: string, mask: Mask): string {
+  const masked = mask(text);
+  if (masked === text) return text;
+  try {
+    JSON.parse(text);
+    return maskJson(text, mask);
+  } catch {
+    return masked;
+  }
 }
 
 async function handleSummary(
@@ -76,12 +92,13 @@ async function handleSummary(
   data: Partial<K6Summary>,
   flags: AfterRunFlags,
   io: Pick<Io, "stderr">,
+  mask: Mask,
 ): Promise<SummaryOutput> {
   const { plan } = loaded;
   const allow = flags["allow-target"] ?? [];
   const guard: SummaryInput["guard"] = allow.length > 0 ? { allow } : { loopbackOnly: true };
   const job = new Job<SummaryInput, SummaryOutput, LogLine>(new URL("./summary-job.ts", import.meta.url), { guard });
-  const onEvent = (line: LogLine): void => printLogLine(line, io);
+  const onEvent = ({ level, text }: LogLine): void => printLogLine({ level, text: mask(text) }, io);
   const timeout = readDuration(plan.script!.options["handleSummaryTimeout"]);
   try {
     const directory = new SecretsDirectory(flags["secrets-dir"] ?? null, []);

@@ -1,7 +1,6 @@
 // Calls a script's handleSummary inside the sandbox that `afterScriptRun` starts.
 
 import { allocateArena } from "../../../engine/recording/arena.ts";
-import { maskOf } from "../../../engine/recording/secret-mask.ts";
 import { shapeOf } from "../../../engine/recording/shape.ts";
 import type { LogLine, RunInputs } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
@@ -33,16 +32,15 @@ function hideUnlisted({ metrics = {} }: Partial<K6Summary>): void {
 export async function job(input: SummaryInput, { files, emit }: JobHost<LogLine>): Promise<SummaryOutput> {
   const { plan, data, secrets } = input;
   hideUnlisted(data);
-  using limited = limitedLog(secrets, emit);
-  // The recorder also masks the secrets that the script fetches.
-  const log = ({ level, text }: LogLine): void => limited({ level, text: context.arena.series.mask(text) });
+  const mask = (text: string): string => context.arena.series.mask(text);
+  using log = limitedLog(mask, emit);
   const resources = { files, secrets, setupData: null, log, abort: () => {} };
   const [guard, memory] = [new TargetGuard(input.guard), allocateArena(shapeOf(plan))];
   const context: SessionContext = standaloneContext(plan, { run: "summary", guard, memory, resources });
   try {
     return await callHandleSummary(plan, context, data);
   } catch (error) {
-    throw new Error(maskOf(Object.values(secrets))((error as Error).message), { cause: error });
+    throw new Error(mask((error as Error).message), { cause: error });
   } finally {
     context.protocols.close();
   }

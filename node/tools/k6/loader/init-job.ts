@@ -3,6 +3,7 @@
 import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { Credentials } from "../../../engine/recording/credentials.ts";
 import type { LogLine } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../engine/threads/log.ts";
@@ -38,7 +39,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const restart = mustRepeat ? makeRepeatable() : null;
   const watch = { listed, system, code: bundle.code, isComputed, isShared: mustRepeat };
   const first = new WatchedEnv(watch);
-  using log = limitedLog({}, host.emit);
+  using log = limitedLog(new Credentials().add("variables", [listed, system]).mask, host.emit);
   const inspection = await inspectScript(bundle, first.env, (path) => first.opened(host.open(path)), log, !mustRepeat);
   const repeat = async (firstDraw: number): Promise<Inspection> => {
     await restart!(firstDraw);

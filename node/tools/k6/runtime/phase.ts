@@ -1,7 +1,8 @@
 // Runs the functions of a script that are not called by scenarios: `setup`, `renew`, `teardown` and `handleSummary`.
 
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
-import { withMarkedSecrets } from "../../../engine/recording/concealed.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
+import { withMarkedSecrets } from "../../../engine/recording/setup-marks.ts";
 import type { Phase, PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { whyNotRenewed } from "../../../engine/session/renewed-value.ts";
@@ -100,7 +101,9 @@ async function callOnce(
 function jsonOf(result: unknown, name: string, script: Script): string | null {
   try {
     const { bundle, resources } = script.source;
-    return result === undefined ? null : withMarkedSecrets(new SetupJson(bundle.code).textOf(result), resources);
+    if (result === undefined) return null;
+    const json = new SetupJson(bundle.code).textOf(result);
+    return withMarkedSecrets(json, Credentials.of(resources).secrets, resources.setupData);
   } catch (error) {
     throw new Error(`The result of ${name}() must be plain data. ${script.describe(error)}`, { cause: error });
   }

@@ -1,13 +1,16 @@
 // Runs one user of each class of a locustfile for a few tasks, and prints its requests and their responses.
 
+import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { bodyLines, type Style } from "../../../cli/debug/body-lines.ts";
 import { messageLines } from "../../../cli/debug/exchange-lines.ts";
 import { NO_MASKING, Secrets } from "../../../cli/debug/secrets.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import { orElse } from "../../../common/or-else.ts";
 import { printable } from "../../../common/printable.ts";
 import { findPython } from "../../../engine/programs/find-python.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
 import { type GuardPolicy, networksOf } from "../../../net/guard.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
@@ -44,8 +47,11 @@ interface Values {
 /** Resolves to the exit code. */
 export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values, io: Io): Promise<number> {
   const locust = settingsOf(plan);
-  const masking = values["show-secrets"] ? NO_MASKING : new Secrets(plan);
   const root = locust.cwd.split("/").reduce((folder, part) => (part === "." ? folder : dirname(folder)), resolve());
+  const read = (name: string): Uint8Array => orElse(() => readFileSync(resolve(root, name)), Buffer.of());
+  const files = Object.fromEntries(Object.keys(plan.files ?? {}).map((name) => [name, read(name)]));
+  const { mask } = new Credentials({ files, secrets: {} }, plan).add("variables", io.env);
+  const masking = values["show-secrets"] ? NO_MASKING : new Secrets(plan, mask);
   const settings = { ...locust, files: locust.files.map((file) => resolve(root, file)), pythonPath: [] };
   const result = await runPythonJob<{ entries: Entry[] }>({
     python: findPython(values.python, io.env),

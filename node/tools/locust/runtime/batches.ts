@@ -45,8 +45,6 @@ function floatsOf(text: Floats): Float64Array {
   return new Float64Array(new Uint8Array(Buffer.from(text, "base64")).buffer);
 }
 
-const messageOf = (text: string): string => maskCredentials(text, null).slice(0, MAX_MESSAGE_LENGTH);
-
 export class BatchRecorder {
   readonly #arena: Arena;
   readonly #instances: Instances;
@@ -85,7 +83,7 @@ export class BatchRecorder {
     }
     if (batch.spawned !== null && batch.spawned >= this.#resetAfter!) this.#resetAfter = null;
     for (const [name, text, place, traceback, count] of batch.exceptions) {
-      const reason = messageOf(text) + (place === "" ? "" : ` (${place})`);
+      const reason = this.#messageOf(text) + (place === "" ? "" : ` (${place})`);
       const end = this.#shown(traceback).slice(-MAX_TRACEBACK_LENGTH);
       const texts = { name, reason, traceback: maskCredentials(end, null) };
       const slot = this.#slot(FAILURES, "failures", { status: "0", kind: "exception" }, texts);
@@ -146,9 +144,13 @@ export class BatchRecorder {
     for (const [name, waitedMs] of waiting) watched(name).inFlight(waitedMs, atMs);
   }
 
+  #messageOf(text: string): string {
+    return maskCredentials(text, null, this.#arena.series.mask).slice(0, MAX_MESSAGE_LENGTH);
+  }
+
   #failureSlot(error: string, status: string, method: string, name: string): number {
     const kind = kindOf(error);
-    const reason = messageOf(error);
+    const reason = this.#messageOf(error);
     // Locust's own report of errors is made from these series, and it names the URL.
     return this.#slot(FAILURES, "failures", { status, kind }, { method, name, reason });
   }

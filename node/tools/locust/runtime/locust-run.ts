@@ -8,6 +8,7 @@ import type { Command, OnOutput } from "../../../engine/child/process.ts";
 import type { Letter } from "../../../engine/mailbox/mail-schema.ts";
 import type { ProgramSettings } from "../../../engine/programs/program.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { Credentials } from "../../../engine/recording/credentials.ts";
 import { type RunInputs, agentVariables } from "../../../engine/resources.ts";
 import type { ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import { networksOf } from "../../../net/guard.ts";
@@ -36,7 +37,7 @@ export class LocustRun implements ChildTest {
   readonly command: Command;
   readonly metered: readonly Scenario[];
   readonly onOutput: OnOutput | undefined;
-  readonly shown = (text: string): string => this.#workspace.shown(text);
+  readonly shown = (text: string): string => this.credentials.mask(this.#workspace.shown(text));
   readonly remove = (): void => this.folder?.remove();
   readonly folder: Workspace["folder"];
   readonly needsNoCommand: boolean;
@@ -44,6 +45,7 @@ export class LocustRun implements ChildTest {
   readonly #plan: Plan;
   readonly #options: LocustRunOptions;
   readonly #workspace: Workspace;
+  readonly credentials: Credentials;
   /** This agent's zone, or empty if the plan does not divide its load by zones. */
   readonly #zone: string;
   readonly #schedule: UserSchedule;
@@ -60,6 +62,7 @@ export class LocustRun implements ChildTest {
     });
     const { cwd, env, settings, folder } = this.#workspace;
     this.folder = folder;
+    this.credentials = new Credentials(inputs, plan).add("variables", env);
     this.needsNoCommand = settings.master === undefined;
     this.#run = run;
     this.#plan = plan;
@@ -73,10 +76,12 @@ export class LocustRun implements ChildTest {
     };
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
-    // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.
+    // In a local run with one process, pass output through, as users may pipe what a locustfile prints.
     if (python.isLocal && settings.quitting && !settings.logsOutput)
-      this.onOutput = (text, stream, end) =>
-        void process[stream].write((stream === "stdout" && !process.stdout.isTTY ? text : printableLines(text)) + end);
+      this.onOutput = (line, stream, end) => {
+        const text = this.credentials.mask(line);
+        process[stream].write((stream === "stdout" && !process.stdout.isTTY ? text : printableLines(text)) + end);
+      };
   }
 
   setup(index: number): object {

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { masked } from "../../../../node/agent/history/masking.ts";
+import { maskedDocument } from "../../../../node/plan/credentials/document.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import "../../../../node/tools/table.ts";
 import { MAIN } from "../../../support/program.ts";
@@ -89,7 +89,7 @@ for (const [module, settings] of [
     const flags = ["--json", "-", "--threshold", "http_req_failed=rate<=0.2"];
     const { stdout, stderr } = await loadswarm("run", join(folder.path, "plan.json"), ...flags);
 
-    const stored = JSON.stringify(masked({ spec: { document }, control: {} }).plan);
+    const stored = JSON.stringify(maskedDocument(document));
     assert.doesNotMatch(stdout + stderr + stored, /the-hook-key|the-password|EXAMPLEKEY/);
     const headersAt = (path) => seen[path][0].headers;
     const statusesAt = (path) => seen[path].map(({ status }) => status);

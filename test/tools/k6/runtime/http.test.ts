@@ -223,13 +223,13 @@ test("a page fails as JSON in the same way whether or not the parser has to find
   assert.deepEqual(script.logs, [expected, expected]);
 });
 
-test("http.query sends its body, and httpDebugRedact keeps credentials out of the log", async () => {
+test("http.query sends its body, and httpDebug keeps credentials out of the log", async () => {
   const received = [];
   await using target = await startTarget(({ method, headers }, response) => {
     received.push([method, headers["content-length"], headers.authorization]);
     response.setHeader("set-cookie", "id=hidden; Path=/").end();
   });
-  using script = await load(`export const options = { httpDebug: "headers", httpDebugRedact: true };
+  using script = await load(`export const options = { httpDebug: "headers" };
     const headers = { Authorization: "Bearer hidden", Cookie: "a=hidden; b=hidden", "X-API-Key": "hidden" };
     export default () => console.log(http.query("${target.url}", "ask", { headers }).status);`);
   await script.iterate();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concealedOf } from "../../../../node/engine/recording/concealed.ts";
+import { Credentials } from "../../../../node/engine/recording/credentials.ts";
 import { REFUSED_HOSTS } from "../../../../node/metrics/series/series.ts";
 import { sourcesOf } from "../../../../node/tools/k6/command/secret-sources.ts";
 import { runScriptPhase } from "../../../../node/tools/k6/runtime/phase.ts";
@@ -35,7 +35,7 @@ test("a key is asked for once, also in init code and after a failure that may pa
   for (const vu of [0, 1]) await script.iterate(vu);
   assert.deepEqual(asked, ["POST /early t", "POST /early t", "POST /absent t", "POST /late t"]);
   assert.deepEqual(script.logs, ["secret of /early secret of /late status 404", "secret of /early secret of /late "]);
-  assert.deepEqual(Object.values(concealedOf(script.resources)), ["t", "secret of /early", "secret of /late"]);
+  assert.deepEqual(Credentials.of(script.resources).secrets, ["t", "secret of /early", "secret of /late"]);
   assert.deepEqual(script.rows("http_reqs"), []);
 });
 
@@ -58,5 +58,5 @@ test("other threads mask a secret that setup returns under any key, and get its 
   using script = await scriptWith(`url=urlTemplate=${vault.url}/{key}`, {}, body);
   const { data } = await runScriptPhase("setup", script.plan, script.context);
   assert.deepEqual(JSON.parse(data), { a: [`x ${secret}`], b: "\\u0042\x01" });
-  assert.deepEqual(Object.values(concealedOf({ secrets: {}, setupData: data })), [secret]);
+  assert.equal(Credentials.of({ secrets: {}, setupData: data }).mask(`<${secret}>`), "<***>");
 });

@@ -1,6 +1,7 @@
 // Evaluates a processor inside a sandbox, to learn its functions and what it reads while it loads.
 
 import { orElse } from "../../../../common/or-else.ts";
+import { Credentials } from "../../../../engine/recording/credentials.ts";
 import type { LogLine } from "../../../../engine/resources.ts";
 import type { JobHost } from "../../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../../engine/threads/log.ts";
@@ -43,7 +44,7 @@ export async function job(
 ): Promise<InitOutput> {
   const { isComputed } = usesOf(inTermsOfK6(code));
   const watched = new WatchedEnv({ listed: {}, system, code: `${code} ${file}`, isComputed, isShared });
-  using log = limitedLog({}, host.emit);
+  using log = limitedLog(new Credentials().add("variables", system).mask, host.emit);
   const files = {
     read(path: string): Uint8Array | null {
       return orElse(() => watched.opened(host.open(path)), null);

@@ -1,6 +1,8 @@
 // Logs each request and response of a script whose option `httpDebug` is set, in the form that k6 gives them.
 
 import { MAX_LOG_LINE_LENGTH } from "../../../../budget/limits.ts";
+import { maskShapes } from "../../../../plan/credentials/shapes.ts";
+import { isCredentialName } from "../../../../plan/syntax/secrets.ts";
 import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import { type Body, startOf } from "../../../../protocols/contract/request-body.ts";
 import type { Vu } from "../vu/vu.ts";
@@ -22,7 +24,7 @@ function redacted(name: string, value: string): string {
   if (/^(proxy-)?authorization$/i.test(name)) return value.replace(/^(\S+ +)?.*/, "$1[REDACTED]");
   if (/^cookie$/i.test(name)) return value.replace(/(^|; *)([^=;]*=)?[^;]*/g, "$1$2[REDACTED]");
   if (/^set-cookie$/i.test(name)) return value.replace(/^([^=;]*=)?[^;]*/, "$1[REDACTED]");
-  return /^x-(api-key|auth-token|amz-security-token)$/i.test(name) ? "[REDACTED]" : value;
+  return isCredentialName(name) ? "[REDACTED]" : value;
 }
 
 function log(vu: Vu, head: string, headers: readonly string[], body: Body | null): void {
@@ -31,5 +33,6 @@ function log(vu: Vu, head: string, headers: readonly string[], body: Body | null
   // Decode more than fits in a log line, so that the log can mask whole secrets before it truncates the line.
   const start = typeof body === "string" ? body : startOf(body, 8 * MAX_LOG_LINE_LENGTH).toString();
   const shown = vu.script.options.httpDebug === "full" ? start : "";
-  vu.log("info", `${head}\n${lines.join("")}\n${shown}`);
+  const [top, text] = [head, shown].map((part) => (vu.script.options.redactsHttpDebug ? maskShapes(part) : part));
+  vu.log("info", `${top}\n${lines.join("")}\n${text}`);
 }

@@ -3,7 +3,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { orElse } from "../../../../common/or-else.ts";
-import { conceal, concealedOf } from "../../../../engine/recording/concealed.ts";
+import { Credentials } from "../../../../engine/recording/credentials.ts";
 import { networkOf } from "../../../../net/network.ts";
 import type { PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
@@ -53,9 +53,7 @@ export class SecretService {
       answer = await this.#send(key);
     }
     const secret = this.#secretIn(answer.body);
-    const { resources } = this.#script.source;
-    conceal(resources, secret);
-    this.#script.host!.context.arena.series.conceal(concealedOf(resources));
+    Credentials.of(this.#script.source.resources).addSecret(secret);
     return secret;
   }
 

@@ -35,7 +35,7 @@ export function vuOptionsOf(options: Readonly<Record<string, unknown>>): VuOptio
     discardResponseBodies: options.discardResponseBodies === true,
     freezesEnv: Array.isArray(features) && features.includes("freeze-env"),
     httpDebug: typeof httpDebug === "string" ? httpDebug : "",
-    redactsHttpDebug: options.httpDebugRedact === true,
+    redactsHttpDebug: options.httpDebugRedact !== false,
     keepsMetricContext: Array.isArray(features) && features.includes("async-metric-context"),
     rps: typeof rps === "number" ? rps : 0,
     maxRedirects: typeof maxRedirects === "number" ? maxRedirects : null,

@@ -9,7 +9,7 @@ import type { Operation } from "../../../../engine/session/operation.ts";
 import { ENDPOINT, selectedTags } from "../../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/series/series.ts";
 import { TagValues } from "../../../../metrics/series/tag-values.ts";
-import { maskConnectionStrings, maskUrl } from "../../../../plan/syntax/secrets.ts";
+import { maskName } from "../../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../../plan/types.ts";
 import { MAX_TAG_SETS } from "./limits.ts";
 
@@ -79,10 +79,10 @@ export class TagTable {
   }
 
   tagOf(name: string, value: string): Tag {
-    const isReserved = this.isReserved(name, value);
-    // Masking is slow, so skip URLs without `=` or `@`, which cannot contain credentials.
-    const needsMask = !isReserved && value.includes("://") && (value.includes("=") || value.includes("@"));
-    return { name, value: needsMask ? maskUrl(value) : isReserved ? value : maskConnectionStrings(value), isReserved };
+    // The plan has masked the credentials in its thresholds, so the masked value is the one that they select.
+    const known = this.recorder.mask(value);
+    const selected = [value, known].find((each) => this.isReserved(name, each));
+    return { name, value: selected ?? maskName(known), isReserved: selected !== undefined };
   }
 
   /** Returns the tags of a request that has no `name`. Its URL is its name until there are too many URLs. */
@@ -90,7 +90,8 @@ export class TagTable {
     const shown = this.recorder.mask(url);
     const endpoint = this.#urls.endpointOf(shown);
     if (endpoint === shown) return tags.with("name", url);
-    const isKept = this.isReserved("name", url) || this.#urls.nameOf(shown, endpoint) === shown;
+    const isKept =
+      this.isReserved("name", url) || this.isReserved("name", shown) || this.#urls.nameOf(shown, endpoint) === shown;
     return tags.with(ENDPOINT, endpoint).with("name", isKept ? url : endpoint);
   }
 

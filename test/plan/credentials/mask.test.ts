@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { maskOf } from "../../../node/engine/recording/secret-mask.ts";
+import { maskOf } from "../../../node/plan/credentials/mask.ts";
 
 test("a secret whose spellings begin alike is masked to its end in each of them", () => {
   for (const secret of ["wJalrXUtnFEMI/K7MDENG+bPxRfiCY", 'correct-horse"battery staple']) {
@@ -22,4 +22,13 @@ test("masks what a filter makes of a secret", () => {
   ])
     assert.equal(maskOf([secret])(`<${text}>`), "<***>");
   assert.equal(maskOf([btoa("open sesame")])("<open sesame>"), "<***>");
+});
+
+test("a secret is masked if it is URL-encoded twice, or anywhere within base64", () => {
+  const secret = "Zq9/made+up=value&7";
+  const mask = maskOf([secret]);
+  assert.equal(mask(encodeURIComponent(encodeURIComponent(secret))), "***");
+  for (const user of ["a", "an", "ann"])
+    for (const encoding of ["base64", "base64url"])
+      assert.match(mask(Buffer.from(`${user}:${secret}`).toString(encoding)), /^\w{2,6}\*\*\*\w?=*$/);
 });

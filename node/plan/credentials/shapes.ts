@@ -1,0 +1,47 @@
+// Masks what looks like a credential in a text from outside, such as a response, without knowing any value.
+
+import { isCredential, isCredentialName, JWT, MASK, maskText } from "../syntax/secrets.ts";
+
+/** Matches a token after "Bearer" or "Basic", but not a short plain word as in "Bearer token is missing". */
+const AFTER_SCHEME = /\b(Bearer|Basic)(\s+|%20)(?![a-z]{1,15}(?:[^\w.~+/-]|\.?$|\.\s))[\w.~+/-]{6,}=*/gi;
+/** Matches a quoted key and its colon in JSON, or in the similar text that Python and JavaScript print. */
+const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
+/** Matches a string (even an escaped one inside a string), a number, or a list of these. The text may be truncated. */
+const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
+const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
+const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;
+
+export function maskShapes(text: string): string {
+  return maskText(maskMembers(text))
+    .replace(JWT, MASK)
+    .replace(AFTER_SCHEME, `$1$2${MASK}`)
+    .replace(HEADER_LINE, (line, name, colon, value) => (isCredential(name, value) ? name + colon + MASK : line))
+    .replace(XML_ELEMENT, (all, tag, name, rest, value) =>
+      isCredential(name, value) ? `<${tag}${rest}>${MASK}` : all,
+    );
+}
+
+/** Yields the start and the text of each value whose member is named like a credential. */
+export function* credentialMembers(text: string): Generator<readonly [at: number, value: string]> {
+  let end = 0;
+  for (const match of text.matchAll(MEMBER)) {
+    if (match.index < end || !isCredentialName(match[2]!)) continue;
+    const at = (VALUE.lastIndex = match.index + match[0].length);
+    const value = VALUE.exec(text)?.[0];
+    if (value === undefined || !isCredential(match[2]!, value)) continue;
+    end = at + value.length;
+    // Skip empty values, and lists of sentences, which are validation errors about the field rather than its value.
+    if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];
+  }
+}
+
+function maskMembers(text: string): string {
+  let masked = "";
+  let end = 0;
+  for (const [at, value] of credentialMembers(text)) {
+    const quote = /^(?:\\"|')/.exec(value)?.[0] ?? '"';
+    masked += text.slice(end, at) + quote + MASK + quote;
+    end = at + value.length;
+  }
+  return masked + text.slice(end);
+}

@@ -1,0 +1,41 @@
+// Tests that a thread masks the credentials that it learns during a run.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Credentials } from "../../../node/engine/recording/credentials.ts";
+import { maskJson, withMarkedSecrets, withoutSecrets } from "../../../node/engine/recording/setup-marks.ts";
+
+test("the credentials of a setup are masked from the time that it has returned, and after its renewal", () => {
+  const inputs = { secrets: { pw: "pw" }, setupData: null };
+  const masked = () => Credentials.of(inputs).mask("/carts/499-token-of-a-user?pw");
+  assert.equal(masked(), "/carts/499-token-of-a-user?***");
+  inputs.setupData = JSON.stringify({ tokens: Array.from({ length: 500 }, (_, i) => `${i}-token-of-a-user`) });
+  assert.equal(masked(), "/carts/***?***");
+  inputs.setupData = '{"token":"a-later-token"}';
+  assert.equal(masked(), "/carts/***?***");
+});
+
+test("a secret in a setup's result is masked under any key, also as a number", () => {
+  const data = { note: "open-sesame", count: 4711, other: 47110 };
+  const setupData = withMarkedSecrets(JSON.stringify(data), ["open-sesame", "04711"], null);
+  assert.deepEqual(JSON.parse(setupData), data);
+  assert.deepEqual(JSON.parse(withoutSecrets(setupData)), { note: "***", count: "***", other: 47110 });
+  assert.equal(Credentials.of({ secrets: {}, setupData }).mask("open-sesame 4711"), "*** ***");
+});
+
+test("masked JSON stays valid", () => {
+  const { mask } = new Credentials().add("variables", { PIN: "12345678" });
+  assert.equal(
+    maskJson('{"a": 12345678, "b": 0.12345678, "c": "x12345678"}', mask),
+    '{"a": "***", "b": 0.12345678, "c": "x***"}',
+  );
+});
+
+test("the latest captured credentials are masked, in any encoding if the request has them", () => {
+  const credentials = new Credentials();
+  for (let i = 0; i < 20_000; i++) credentials.captured.add("token", `t0ken/number-${i}`);
+  credentials.captured.add("order", "order-12345");
+  assert.equal(credentials.mask("t0ken%2Fnumber-19000 order-12345"), "*** order-12345");
+  const request = { path: "/", headers: ["x-note", "t0ken/number-19999"], body: null };
+  assert.equal(credentials.mask(btoa("t0ken/number-19999"), request), "***");
+});
