@@ -128,6 +128,7 @@ export const JOB = {
     ),
     flag("patch", "string", "FILE", "apply this strategic merge patch to the Job's pod template, as up does"),
     flag("env-from", "repeated", "SECRET", "give the test the keys of this Secret as variables; may be repeated"),
+    flag("files-from", "string", "SECRET", "mount the test's files that have credentials from this Secret"),
     ...PUBLISHED_BY_JOB,
   ],
 } as const;

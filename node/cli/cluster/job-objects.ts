@@ -30,6 +30,8 @@ export interface Job {
   /** Null means the time zone of the Kubernetes control plane. */
   readonly timeZone: string | null;
   readonly secrets: readonly string[];
+  /** The files with credentials are mounted from this Secret, and are not in the ConfigMap. */
+  readonly filesSecret: { readonly name: string; readonly keys: ReadonlyMap<string, string> } | null;
   /** These variables come from the user's shell. */
   readonly variables?: Readonly<Record<string, string>>;
   /** These are the user's arguments for `publish`. */
@@ -58,7 +60,8 @@ export function jobObjects(job: Job): KubeObject[] {
   const { name, namespace, schedule, timeZone, files } = job;
   const labels = { ...JOB_LABELS, ...labelsIn(job.patch) };
   const metadata = { name, namespace, labels, annotations: { [TEST_HASHES]: job.hashes.join() } };
-  const ofTest = [...files.contents].map(([path, content], i) => ({
+  const shown = [...files.contents].filter(([path]) => !job.filesSecret?.keys.has(path));
+  const ofTest = shown.map(([path, content], i) => ({
     path: posix.join(TEST, path),
     content,
     key: keyOf(path, i),
@@ -171,8 +174,13 @@ function variablesOf({ namespace, schedule, files, variables: ofShell = {} }: Jo
   ];
 }
 
+/** With `items`, a Secret that lacks a file keeps the pod from starting. Otherwise the test would find a folder there. */
+function secretVolumeOf({ name, keys }: NonNullable<Job["filesSecret"]>): Fields {
+  return { secretName: name, defaultMode: 0o440, items: Array.from(keys.values(), (key) => ({ key, path: key })) };
+}
+
 function podOf(job: Job, entries: readonly { path: string; key: string }[]): Fields {
-  const { name, image, userIds, secrets, args, files } = job;
+  const { name, image, userIds, secrets, args, files, filesSecret } = job;
   const agents = manifest("components/pod/pod.yaml")["spec"].template.spec;
   const { sysctls: _ofAgents, ...securityContext } = agents.securityContext;
   const workingDir = posix.join(TEST, files.cwd);
@@ -211,6 +219,12 @@ function podOf(job: Job, entries: readonly { path: string; key: string }[]): Fie
         subPath: key,
         readOnly: true,
       })),
+      ...Array.from(filesSecret?.keys ?? [], ([path, key]) => ({
+        name: "credentials",
+        mountPath: posix.join(TEST, path),
+        subPath: key,
+        readOnly: true,
+      })),
     ],
   };
   return {
@@ -228,6 +242,7 @@ function podOf(job: Job, entries: readonly { path: string; key: string }[]): Fie
       { name: "tmp", emptyDir: {} },
       { name: "work", emptyDir: {} },
       ...(entries.length > 0 ? [{ name: "test", configMap: { name } }] : []),
+      ...(filesSecret ? [{ name: "credentials", secret: secretVolumeOf(filesSecret) }] : []),
     ],
   };
 }

@@ -13,9 +13,11 @@ import type { Loaded } from "../../loader/load.ts";
 import { givenVariables } from "../../loader/options/checks.ts";
 import { includedVariables, picked, systemVariables } from "../../loader/options/environment.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
+import { credentialsIn } from "../../plan/credentials/values.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
 import { PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
+import { checkNoCredentials, filesCommand, filesWithCredentials, secretKeyOf } from "../cluster/job-credentials.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
 import { withInstalledFiles } from "../cluster/job-installed.ts";
 import { type Job, jobObjects, TEST_HASHES } from "../cluster/job-objects.ts";
@@ -71,16 +73,16 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   // A script names no target, so the URLs in its text stand for one.
   const named = [...loaded.plan.targets, ...(loaded.origins ?? [])];
   const targets = named.length > 0 ? named : originsInText(loaded).sort();
-  // An edited file keeps its path, and another checkout has the same content.
-  const hashes = [resolve(source), [...files.contents.values()].join() || source].map((mark) =>
-    checksumOf([targets, mark]).slice(0, 16),
-  );
+  const hidden = values["files-from"] === null ? [] : filesWithCredentials(files.contents);
+  const shown = [...files.contents].flatMap(([path, content]) => (hidden.includes(path) ? [] : [content]));
+  // An edited file keeps its path, and another checkout has the same content. A hash would let people guess a password.
+  const hashes = [resolve(source), shown.join() || source].map((mark) => checksumOf([targets, mark]).slice(0, 16));
   const agents =
     values.image === null ? await likeAgents(kubectl) : { image: values.image, userIds: null, policies: [] };
   const ofAgents = values.image === null ? await installedOnAgents(loaded, values, io) : null;
   const installed = await withInstalledFiles(files, loaded, ofAgents, (text) => warn(text, io));
   const zone = timeZoneOf(io.env);
-  const objects = jobObjects({
+  const job: Job = {
     name,
     hashes,
     namespace,
@@ -90,20 +92,35 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     schedule: values.schedule,
     timeZone: values["time-zone"],
     secrets: values["env-from"],
+    filesSecret:
+      hidden.length === 0
+        ? null
+        : { name: values["files-from"]!, keys: new Map(hidden.map((path) => [path, secretKeyOf(path)])) },
     variables: { ...(loaded.hasCode && zone !== UTC && { TZ: zone }), ...included.ofShell, ...installed.variables },
     args: [source.replace(/^-/, "./-"), ...argumentsOf(values), ...installed.args],
     files: installed.files,
-  });
+  };
+  checkNoCredentials(job);
+  const objects = jobObjects(job);
   if (values.name === null && values.image === null) await checkNameIsFree(await kubectl(), name, hashes);
+  warnAbout(job, objects, io);
+  io.stdout.write(yamlOf(objects));
+  return EXIT.pass;
+}
+
+function warnAbout(job: Job, objects: readonly KubeObject[], io: Io): void {
+  const { schedule, timeZone, filesSecret } = job;
+  if (filesSecret !== null) {
+    const update = filesCommand(job, filesSecret.name, [...filesSecret.keys.keys()]);
+    warn(`the Job reads the files in the Secret, so update that whenever they change: ${update}`, io);
+  }
   if (JSON.stringify(objects[0]).length > MAX_ANNOTATION_BYTES)
     warn(
       "the files are too large for plain `kubectl apply`; use `kubectl create` or `kubectl apply --server-side`",
       io,
     );
-  if (values.schedule !== null && values["time-zone"] === null && !values.schedule.startsWith("@every"))
+  if (schedule !== null && timeZone === null && !schedule.startsWith("@every"))
     warn("without --time-zone, the schedule is in the time zone of the control plane, which is usually UTC", io);
-  io.stdout.write(yamlOf(objects));
-  return EXIT.pass;
 }
 
 /** Returns null if the test runs in no other program, or if the agents cannot be asked. */
@@ -148,6 +165,7 @@ function checkFlags(source: string, values: Values, io: Io): void {
     throw usageError(`--name ${values.name} is taken by the agents' ConfigMap`, "Choose another.");
   if (values.image !== null) checkImage(values.image);
   for (const secret of values["env-from"]) checkObjectName("--env-from", secret);
+  if (values["files-from"] !== null) checkObjectName("--files-from", values["files-from"]);
   const outputs = REPORT_FLAGS.filter((name) => (values[name] ?? "-") !== "-");
   const [lost] = [...outputs, ...values.out.filter((each) => /^(json|csv)=(?!-$)/.test(each)).map(() => "out")];
   if (lost !== undefined) {
@@ -176,7 +194,9 @@ function includedOf({ "include-env": names }: Values, ofSecrets: readonly string
   for (const name of shown) {
     if (name === "PATH" || FIND_PROGRAMS.has(name))
       throw usageError(`a Job needs the ${name} of its image`, `Leave out --include-env ${name}.`);
-    warn(`the Job shows the value of ${name}; if that is secret, use --env-from SECRET`, io);
+    // `checkNoCredentials` refuses a value that is recognised as a credential.
+    if (credentialsIn(name, all[name] ?? "").length === 0)
+      warn(`the Job shows the value of ${name}; if that is secret, use --env-from SECRET`, io);
   }
   return { all, ofShell: picked(all, shown) };
 }

@@ -273,3 +273,33 @@ it("keeps a value that is only white space", () => {
   const objects = [{ kind: "ConfigMap", metadata: { name: "a" }, data: { blank: "  \n" } }];
   assert.deepEqual(objectsOf(yamlOf(objects)), objects);
 });
+
+it("refuses to print a credential in an argument, a variable or a file, and shows how to make a Secret", async () => {
+  const VALUE = "tok_4f9a1c77e2b04d5f";
+  const files = {
+    "key.js": ['open("client.pem");', "client.pem", `-----BEGIN PRIVATE KEY-----\n${"MIIE".repeat(9)}${VALUE}\n`],
+    "rows.js": ['open("rows.csv");', "rows.csv", `user,password\nann,${VALUE}\n`],
+    "code.js": ['import "./login.js";', "login.js", `export const token = "${VALUE}";`],
+  };
+  for (const [script, [code, name, content]] of Object.entries(files)) {
+    writeFileSync(script, `${code}\nexport default function () {}`);
+    writeFileSync(name, content);
+  }
+  for (const args of [
+    ["plan.yaml", "-e", `API_TOKEN=${VALUE}`],
+    ["plan.yaml", "--include-env", "DATABASE_URL"],
+    ["http://shop.test/", "-H", `Authorization: Bearer ${VALUE}`],
+    [`http://shop.test/?api_key=${VALUE}`],
+    ...Object.keys(files).map((script) => [script]),
+  ]) {
+    const { code, out, err } = await job([...args, "--image", "l:1"], { DATABASE_URL: `mysql://app:${VALUE}@db` });
+    assert.deepEqual([code === 0, out, err.includes(VALUE)], [false, "", false], args.join(" "));
+    assert.match(err.replace(/\s+/g, " "), /kubectl -n loadswarm create secret generic/);
+  }
+
+  const { out, pod, container } = await printed("rows.js", "--files-from", "accounts");
+  assert.ok(!out.includes(VALUE));
+  const { name, subPath } = container.volumeMounts.find(({ mountPath }) => mountPath === "/test/rows.csv");
+  const { secret } = pod.volumes.find((volume) => volume.name === name);
+  assert.deepEqual([secret.secretName, secret.items], ["accounts", [{ key: "rows.csv", path: subPath }]]);
+});
