@@ -1,7 +1,8 @@
 // Masks credentials in a target's response: those of the run, those that the request sent, and whatever looks like one.
 
-import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../../plan/credentials/mask.ts";
+import { formsOf, maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../../plan/credentials/mask.ts";
 import { credentialMembers, maskShapes } from "../../plan/credentials/shapes.ts";
+import { isCommon } from "../../plan/credentials/values.ts";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { startOf } from "../../protocols/contract/request-body.ts";
@@ -20,7 +21,7 @@ export function maskCredentials(text: string, request: PreparedRequest | null, m
   return maskShapes(maskEchoes(mask?.(text, request) ?? text, request === null ? [] : secretsOf(request)));
 }
 
-/** Returns the credentials of a request in every encoding that a target may echo, the longest first. */
+/** Returns the credentials of a request in every encoding that a target may echo. */
 function secretsOf(request: PreparedRequest): string[] {
   const { headers, path, message } = withCredentials(request);
   const body =
@@ -31,9 +32,9 @@ function secretsOf(request: PreparedRequest): string[] {
   for (let i = 0; i < headers.length; i += 2)
     if (isCredentialName(headers[i]!)) values.push(...headerSecrets(headers[i]!.toLowerCase(), headers[i + 1]!));
   for (const [, value] of credentialMembers(body)) values.push(unquoted(value));
-  return spellingsOf(
-    values.filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false"),
-  );
+  const sent = values.filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false");
+  const encoded = formsOf(sent.filter((value) => !isCommon(value))).filter((form) => !isCommon(form));
+  return [...new Set([...spellingsOf(sent), ...encoded])];
 }
 
 function parameterSecrets(text: string): string[] {
