@@ -3,6 +3,9 @@
 import { posix } from "node:path";
 import { shellWord } from "../../client/command-text.ts";
 import { usageError } from "../../common/errors.ts";
+import { Credentials } from "../../engine/recording/credentials.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { filesOf } from "../../loader/files/plan-files.ts";
 import { credentialsOfFiles } from "../../plan/credentials/sources.ts";
 import { credentialsIn, Found, isCommon } from "../../plan/credentials/values.ts";
 import { JWT } from "../../plan/syntax/secrets.ts";
@@ -22,7 +25,8 @@ export function secretKeyOf(path: string): string {
 }
 
 /** Returns the paths of the files that have a credential or a private key. */
-export function filesWithCredentials(contents: ReadonlyMap<string, Buffer>): string[] {
+export function filesWithCredentials(contents: ReadonlyMap<string, Buffer>, loaded: LoadedPlan): string[] {
+  const { mask } = credentialsOf(loaded);
   // The files that are left out are those of packages, whose examples and tests often have made-up keys.
   return [...credentialsOfFiles(contents)].flatMap(([path, ofData]) => {
     const text = contents.get(path)!.toString("latin1");
@@ -32,8 +36,16 @@ export function filesWithCredentials(contents: ReadonlyMap<string, Buffer>): str
       ...(text.match(JWT) ?? []).filter((token) => token.includes(".")),
     ];
     const isKey = KEY_STORE.test(path) || PRIVATE_KEY.test(text);
-    return isKey || ofData.length > 0 || !inCode.every(isCommon) ? [path] : [];
+    return isKey || ofData.length > 0 || !inCode.every(isCommon) || mask(text) !== text ? [path] : [];
   });
+}
+
+/** A table may have no header, and get the names of its columns from the plan or from the `payloads` of a compiled test. */
+function credentialsOf(loaded: LoadedPlan): Credentials {
+  const files = filesOf(loaded);
+  const compiled = Object.keys(files).filter((name) => /^\(.* test\)$/.test(name));
+  const payloads = compiled.map((name) => JSON.parse(Buffer.from(files[name]!).toString()).payloads);
+  return new Credentials({ files, secrets: {} }, loaded.plan).add("payloads", payloads);
 }
 
 /** Returns the command that creates or updates the Secret with these files. */
@@ -49,9 +61,12 @@ export function filesCommand(
   return `${create} --dry-run=client -o yaml | kubectl -n ${namespace} apply --server-side -f -`;
 }
 
-/** @throws LoadswarmError USAGE if the Job would show a credential. The error names its place, and never its value. */
-export function checkNoCredentials(job: Job): void {
-  const { name, namespace, args, variables = {}, patch, files, filesSecret } = job;
+/**
+ * `paths` are the files that have credentials. An error names the place of a credential, and never its value.
+ * @throws LoadswarmError USAGE if the Job would show one
+ */
+export function checkNoCredentials(job: Job, paths: readonly string[]): void {
+  const { name, namespace, args, variables = {}, patch, filesSecret } = job;
   const places = [
     ...Object.entries(variables).flatMap(([key, value]) =>
       credentialsIn(key, value).length > 0 ? [{ key, place: `the variable ${key}` }] : [],
@@ -66,8 +81,7 @@ export function checkNoCredentials(job: Job): void {
       `Let the test read it as a variable, give --env-from ${name}-env instead, and create that Secret: kubectl -n ${namespace} create secret generic ${name}-env ${literals}`,
     );
   }
-  const paths = filesSecret === null ? filesWithCredentials(files.contents) : [];
-  if (paths.length === 0) return;
+  if (paths.length === 0 || filesSecret !== null) return;
   throw usageError(
     `the Job's ConfigMap would show a credential or a private key in ${paths.join(", ")}`,
     `Add --files-from ${name}-files, and create that Secret: ${filesCommand(job, `${name}-files`, paths)}`,

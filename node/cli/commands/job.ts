@@ -73,7 +73,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   // A script names no target, so the URLs in its text stand for one.
   const named = [...loaded.plan.targets, ...(loaded.origins ?? [])];
   const targets = named.length > 0 ? named : originsInText(loaded).sort();
-  const hidden = values["files-from"] === null ? [] : filesWithCredentials(files.contents);
+  const hidden = filesWithCredentials(files.contents, loaded);
   const shown = [...files.contents].flatMap(([path, content]) => (hidden.includes(path) ? [] : [content]));
   // An edited file keeps its path, and another checkout has the same content. A hash would let people guess a password.
   const hashes = [resolve(source), shown.join() || source].map((mark) => checksumOf([targets, mark]).slice(0, 16));
@@ -93,14 +93,14 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     timeZone: values["time-zone"],
     secrets: values["env-from"],
     filesSecret:
-      hidden.length === 0
+      hidden.length === 0 || values["files-from"] === null
         ? null
-        : { name: values["files-from"]!, keys: new Map(hidden.map((path) => [path, secretKeyOf(path)])) },
+        : { name: values["files-from"], keys: new Map(hidden.map((path) => [path, secretKeyOf(path)])) },
     variables: { ...(loaded.hasCode && zone !== UTC && { TZ: zone }), ...included.ofShell, ...installed.variables },
     args: [source.replace(/^-/, "./-"), ...argumentsOf(values), ...installed.args],
     files: installed.files,
   };
-  checkNoCredentials(job);
+  checkNoCredentials(job, hidden);
   const objects = jobObjects(job);
   if (values.name === null && values.image === null) await checkNameIsFree(await kubectl(), name, hashes);
   warnAbout(job, objects, io);

@@ -1,4 +1,4 @@
-// Marks the secrets in a setup's JSON result, so that whoever gets that text can mask them, whatever their key.
+// Marks the secrets in a setup's JSON result, so that each thread that gets the text can mask them, whatever their key.
 //
 // The marks change no value. A secret in a string is written as `\uXXXX` escapes, and one that is a number ends in `E0`.
 
