@@ -35,6 +35,7 @@ const NIGHTLY_GROUPS = {
   timing: /^test\/timing\//,
   "timeline-real": /^test\/timeline\/real/,
   timeline: /^test\/timeline\//,
+  "asked-credentials": /^test\/asked\/credentials\//,
   "asked-variables": /^test\/asked\/variables\//,
   verdict: /^test\/verdict\//,
   "k6-load": /^test\/tools\/k6\/generated\/load/,
