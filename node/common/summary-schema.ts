@@ -591,6 +591,21 @@ export const SUMMARY = v.object({
   ),
   /** The lowest `--allow-rate` of the agents, and one agent that has it. It is present only if the plan does not fix the rate. */
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
+  /**
+   * The ceilings that have held load back. VUs waited for one during `vuSeconds`, and it dropped or interrupted `iterations`.
+   * The `limit` of a duration is in milliseconds.
+   */
+  heldBack: optional(
+    v.array(
+      v.object({
+        kind: v.picklist(["rate", "vus", "duration"]),
+        limit: amount,
+        agent: v.string(),
+        vuSeconds: amount,
+        iterations: amount,
+      }),
+    ),
+  ),
   /** These agents refused the run or were not ready, for all or part of it, and sent no load in that time. At most ten are listed. */
   unready: optional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
   /** The conditions of the test that nothing has judged. */

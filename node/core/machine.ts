@@ -13,7 +13,7 @@ import { Lateness } from "./agreement/failure-detector/lateness.ts";
 import type { TimeoutScale } from "./agreement/failure-detector/slowdown.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
-import { Ceilings, needsMeasuring } from "./control/ceilings.ts";
+import { Ceilings } from "./control/ceilings.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { Queue } from "./control/queue.ts";
@@ -678,9 +678,9 @@ export class SwarmMachine {
     for (const run of this.#abortMonitor.due(this.#nowMs)) {
       this.#windows.ask(run, this.#nowMs);
       if (this.#results.shouldSkipGather(run.spec.id, this.#nowMs)) continue;
-      // Ceilings are judged by the time series. Tables that count as fresh let the members merge their series.
+      // Tables that count as fresh let the members merge their series.
       const tablesAtMs = this.#nowMs - run.control.startAtMs!;
-      this.#results.gather(run, needsMeasuring(run), this.#nowMs, tablesAtMs).forAbortMonitor = true;
+      this.#results.gather(run, false, this.#nowMs, tablesAtMs).forAbortMonitor = true;
     }
     for (const aborted of this.#windows.turn(this.#nowMs)) this.#assignments.change(aborted, this.#nowMs);
   }

@@ -15,6 +15,8 @@ export const DROP_REASONS = [
   "refused_target",
   // All of this agent's VUs were busy, while other agents probably had free ones.
   "vus_elsewhere",
+  // As many VUs were busy as `--allow-vus` allows.
+  "ceiling",
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 

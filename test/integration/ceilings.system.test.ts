@@ -1,5 +1,5 @@
-// Tests the ceilings of a swarm with each kind of test, and judges by what the target received. Only one of two agents has
-// the ceilings, so each case is published to that agent or to the other.
+// Tests what the ceilings of a swarm refuse, and what the commands say of them. test/asked/ceilings tests what they hold back.
+// Only one of two agents has the ceilings, so each case is published to that agent or to the other.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,7 +10,7 @@ import { after, before, describe, it } from "node:test";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
-import { group, http, jmx, timer } from "../support/jmx.ts";
+import { group, http, jmx } from "../support/jmx.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
@@ -23,7 +23,7 @@ const folder = temporaryFolder();
 const timesMs = new Map();
 const target = createServer(({ url }, response) => {
   timesMs.getOrInsert(url.slice(1), []).push(Date.now());
-  if (url !== "/hangs") response.end();
+  response.end();
 });
 const hits = (name) => timesMs.get(name) ?? [];
 let origin, strict, lax;
@@ -74,18 +74,13 @@ const atRate = (rate, duration = "5s") => ({ executor: "constant-arrival-rate", 
 const k6 = (name, options) => `import http from "k6/http"; import { sleep } from "k6";
 export const options = ${JSON.stringify(options)};
 export default function () { http.get("${origin}/${name}"); sleep(0.02); }`;
-const locustfile = (name, more = "") => `from locust import HttpUser, LoadTestShape, constant, task
+const locustfile = (name) => `from locust import HttpUser, constant, task
 class User(HttpUser):
     host = "${origin}"
     wait_time = constant(2)
     @task
     def one(self):
         self.client.get("/${name}")
-${more}`;
-/** The shape reads the runner, so that it cannot be recorded before the run. */
-const SHAPE = `class Shape(LoadTestShape):
-    def tick(self):
-        return (12 if self.get_current_user_count() > 0 else 2, 100)
 `;
 
 const RATE = "iterations per second, which is more than --allow-rate 20 on the agent strict";
@@ -119,27 +114,7 @@ it("an agent without the ceiling refuses a detached run above it", async () => {
   assert.deepEqual([code, text.includes(`21 ${RATE}`)], [104, true], text);
 });
 
-it("a run that ends before its rate is judged warns that it has passed the ceiling", async () => {
-  const scenario = { executor: "shared-iterations", vus: 2, iterations: 90 };
-  const { text } = await run(lax, "short.yaml", plan("short", scenario));
-  assert.equal(hits("short").length, 90);
-  assert.match(text, new RegExp(`the run reached [\\d.]+ ${RATE}`));
-});
-
-describe("load that is not known beforehand", { concurrency: 3 }, () => {
-  const loops = (name) => jmx(group({ threads: 4, loops: 100_000 }, http(origin, `/${name}`), timer(20)));
-  for (const [name, ending, contentOf, expected, needs = {}] of [
-    ["closed", "js", (name) => k6(name, { vus: 4, duration: "15s" }), RATE],
-    ["hangs", "yaml", (name) => plan(name, atRate(10, "15s")), VUS],
-    ["shape", "py", (name) => locustfile(name, SHAPE), `12 ${VUS}`, LOCUST_2],
-    ["loops", "jmx", loops, RATE, JMETER],
-  ])
-    it(`is stopped when it passes a ceiling: ${name}`, needs, async () => {
-      const { code, text } = await run(lax, `${name}.${ending}`, contentOf(name));
-      assert.deepEqual([code, text.includes(expected)], [108, true], text);
-      assert.ok(hits(name).length > 0 && hits(name).at(-1) - hits(name)[0] < 13_000, text);
-    });
-
+describe("load that is not known beforehand", { concurrency: 2 }, () => {
   it("ends at --allow-duration if it has no end", async () => {
     const { code, text } = await run(lax, "endless.yaml", plan("endless", atRate(0.9, "forever")));
     assert.match(text, /the run had not ended at --allow-duration 15s on the agent strict/);

@@ -21,6 +21,7 @@ import type { Plan } from "../../plan/types.ts";
 import { zonesNeededBy } from "../../plan/zones.ts";
 import { sourcesOf } from "../../summary/comparing/moved.ts";
 import { findingsOf } from "../../summary/judging/findings.ts";
+import { muchHeldBack } from "../../summary/judging/held-back.ts";
 import { exitCode, lenientExitCode, withOutcome } from "../../summary/judging/judge.ts";
 import { withoutReadings } from "../../summary/judging/thresholds.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
@@ -220,7 +221,8 @@ function isJudged(summary: Summary, { passed }: Step): boolean {
   // A step has not passed if a threshold has not seen it. It may have failed for another reason, though.
   const lacksReadings = withoutReadings(summary).length > 0 && passed;
   const isBlind = summary.abort?.cause === "blind" || lacksReadings;
-  return (JUDGED.includes(lenientExitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind;
+  const isHeldBack = muchHeldBack(summary).length > 0;
+  return (JUDGED.includes(lenientExitCode(summary)) || isAbortedByThreshold) && !hasFault && !isBlind && !isHeldBack;
 }
 
 function warnOfEarlier(plan: Plan, io: Io): void {

@@ -7,6 +7,7 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 import { hasTooFewVus } from "../../summary/judging/cost.ts";
+import { muchHeldBack } from "../../summary/judging/held-back.ts";
 import { causeByOtherRun } from "../../summary/other-runs.ts";
 import { periodsOf } from "../../summary/periods.ts";
 
@@ -29,6 +30,8 @@ const LIMIT_TEXTS: ReadonlyMap<string | undefined, string> = new Map([
 /** Returns why load is missing now, or null. Any host or zone name ends the returned text. */
 export function shortfallOf(summary: Summary): string | null {
   if (summary.state !== "running" || summary.phase !== undefined) return null;
+  const [held] = muchHeldBack(summary);
+  if (held !== undefined) return held.brief;
   const points = recentPoints(summary);
   const isBehind =
     isShort(points.map(({ target, started }) => [target, target - started])) ||

@@ -14,12 +14,13 @@ import { awaitsTurn } from "../runs/queue-record.ts";
 import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
 import { canRun, levelOf } from "../view/levels.ts";
+import { heldBackOf } from "./held-back.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
 type Phases = Pick<
   Summary,
-  "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "rateCeiling"
+  "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "rateCeiling" | "heldBack"
 >;
 
 /** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown and the queries have ended. */
@@ -38,6 +39,7 @@ export function phasesOf(
     ...(abort && { abort: abort.cause === "ceiling" ? { ...abort, ceiling: true as const } : abort }),
     ...(unready.length > 0 && { unready }),
     ...(rate && hasUnknownRate(run.spec.plan) && { rateCeiling: { limit: rate.limit, agent: rate.agent } }),
+    ...heldBackOf(run, merged),
   };
   const isLoadOver = hasEnded(loadState);
   const isQuerying =

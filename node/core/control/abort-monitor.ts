@@ -1,5 +1,5 @@
 // Ends a run before its planned end: if an `abortOnFail` threshold fails or is blind, if its fixed iterations have completed,
-// if its measured load passes a ceiling, or if the allow-list refuses all its requests. The first members in hash order are
+// or if the allow-list refuses all its requests. The first members in hash order are
 // the run's monitors. Each checks every two seconds, and any one of them can end the run.
 
 import { MAX_REFUSALS } from "../../metrics/results.ts";
@@ -14,7 +14,6 @@ import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { firstInHashOrder } from "../view/rings.ts";
-import { measuredAbort, needsMeasuring } from "./ceilings.ts";
 
 /** For this long after the end, no threshold aborts a run. With less, a run that ends as planned could count as aborted. */
 const FINAL_REPORTS_MS = 1000;
@@ -87,8 +86,6 @@ export class AbortMonitor {
     const { self } = this.#membership;
     // A finished run has nothing left to abort, even if a threshold fails.
     if (isFinished) return amended(run, { stopAtMs: nowMs, stopReason: "finished" }, self);
-    const overCeiling = isAfterEnd ? null : measuredAbort(run, summary, nowMs);
-    if (overCeiling !== null) return amended(run, overCeiling, self);
     const abort = failed || isAfterEnd ? null : this.#blindAbort(run, summary, nowMs);
     if (!failed && abort === null) return null;
     return amended(
@@ -147,7 +144,7 @@ function hasRequests({ requests, warmUp }: Summary): boolean {
 
 function mayEndEarly(run: RunRecord): boolean {
   const { thresholds, scenarios } = run.spec.plan;
-  if (run.spec.plan.mayEndEarly || needsMeasuring(run)) return true;
+  if (run.spec.plan.mayEndEarly) return true;
   return (
     thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
   );

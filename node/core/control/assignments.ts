@@ -222,7 +222,7 @@ export class Assignments {
   }
 
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {
-    const { startAtMs, stopAtMs, lineage, interruptedAtMs, scaling, abort } = run.control;
+    const { startAtMs, stopAtMs, lineage, interruptedAtMs, scaling, abort, ceilings } = run.control;
     const { agreement } = this.#membership;
     if (startAtMs === null || lineage !== agreement.lineage.id) return;
     // An agent that joined after the run's end has nothing to interrupt, and must not count as one of its agents.
@@ -255,6 +255,7 @@ export class Assignments {
         endAtMs: endMs,
         ...(graceUntilMs !== NEVER && { graceMs: graceUntilMs - endMs }),
         ...(interruptAtMs !== NEVER && { interruptAtMs }),
+        ...(ceilings && { allowed: Object.fromEntries(ceilings.map(({ kind, limit }) => [kind, limit])) }),
         segments,
         ...(starts && { starts }),
         ...(ranges === null ? {} : { ranges }),

@@ -1,33 +1,20 @@
 // Holds every run to the lowest ceilings of the swarm's agents.
 //
 // Each agent writes its ceilings into a run's record if they are lower than those there. Every agent then aborts the run
-// if its plan or its length passes one. The run's abort monitors do so for the load that only the results can show.
+// if its plan or its length passes one. The engines hold back the load that the plan does not show
+// (plan/schedule/allowance.ts).
 
-import {
-  type Ceiling,
-  ceilingText,
-  excessText,
-  hasUnknownRate,
-  lowestOf,
-  plannedExcesses,
-  RATE_TOLERANCE,
-} from "../../plan/schedule/ceilings.ts";
+import { type Ceiling, ceilingText, lowestOf, plannedExcesses } from "../../plan/schedule/ceilings.ts";
 import { NEVER } from "../limits.ts";
 import type { RunControl, RunId, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { timedPlanOf } from "../runs/sequence-record.ts";
-import type { Summary } from "../summary-type.ts";
-
-/** A measured rate is the mean of this many seconds. With fewer, VUs that start together would stop a slow run. */
-const RATE_SECONDS = 5;
-/** The VUs must be too many for this many seconds. In a single one, VUs that move between agents may count twice. */
-const VUS_SECONDS = 2;
+import { agreedStartsOf, timedPlanOf } from "../runs/sequence-record.ts";
 
 export class Ceilings {
   readonly #own: readonly Ceiling[];
   readonly #runs: Runs;
-  /** For each run, the ceilings and the scaling with which its plan was last checked. */
+  /** For each run, the ceilings, the scaling and the starts with which its plan was last checked. */
   readonly #checked = new Map<RunId, string>();
 
   constructor(own: readonly Ceiling[], runs: Runs) {
@@ -69,7 +56,7 @@ export class Ceilings {
     // All agents write the same time and reason, so their records do not compete.
     if (nowMs >= cutAtMs(run))
       return abortedAt(cutAtMs(run), `the run had not ended at ${ceilingText(durationOf(run)!)}`);
-    const key = `${ceilings.map(ceilingText).join()} ${scaling?.orderedAtMs}`;
+    const key = `${ceilings.map(ceilingText).join()} ${scaling?.orderedAtMs} ${agreedStartsOf(run)?.join()}`;
     if (this.#checked.get(run.spec.id) === key) return null;
     this.#checked.set(run.spec.id, key);
     const { fromMs, ...last } = scaling?.factors.at(-1) ?? { fromMs: 0, factor: 1 };
@@ -77,28 +64,6 @@ export class Ceilings {
     const [excess] = plannedExcesses(timedPlanOf(run), ceilings, scaled);
     return excess === undefined ? null : abortedAt(nowMs, `the run asks for ${excess}`);
   }
-}
-
-/** Returns whether only the run's results can show that it passes one of its ceilings. */
-export function needsMeasuring({ spec, control: { ceilings = [] } }: RunRecord): boolean {
-  return ceilings.some(({ kind }) => kind === "vus" || (kind === "rate" && hasUnknownRate(spec.plan)));
-}
-
-/** Returns the abort of a run whose last seconds have passed a ceiling, or null. */
-export function measuredAbort(run: RunRecord, summary: Summary, nowMs: number): Partial<RunControl> | null {
-  const { current, recent, series } = summary;
-  if (current === undefined) return null;
-  const seconds = (recent ?? series).filter(({ t }) => t <= current.t);
-  const rate = seconds.slice(-RATE_SECONDS).reduce((sum, { started }) => sum + started, 0) / RATE_SECONDS;
-  const vus = seconds.length < VUS_SECONDS ? 0 : Math.min(...seconds.slice(-VUS_SECONDS).map(({ vus = 0 }) => vus));
-  for (const ceiling of run.control.ceilings ?? []) {
-    const { kind, limit } = ceiling;
-    if (kind === "rate" && hasUnknownRate(run.spec.plan) && rate > limit * RATE_TOLERANCE)
-      return abortedAt(nowMs, `the run reached at least ${excessText(Number(rate.toFixed(1)), ceiling)}`);
-    if (kind === "vus" && Math.round(vus) > limit)
-      return abortedAt(nowMs, `the run reached ${excessText(Math.round(vus), ceiling)}`);
-  }
-  return null;
 }
 
 function durationOf({ control }: RunRecord): Ceiling | undefined {

@@ -4,6 +4,7 @@
 import { DROP_REASONS, type DropReason, intervalMs, type Snapshot } from "../../metrics/results.ts";
 import { PER_SECOND } from "../../metrics/series/per-second.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
+import { allowedUntilMs } from "../../plan/schedule/allowance.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
@@ -14,6 +15,7 @@ import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import { nextChangeMs } from "../executors/scenario.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
+import { recordHeldBack } from "../recording/held-back.ts";
 import { coverTime } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
@@ -130,6 +132,7 @@ export class ChildLoad {
       for (const meter of meters) meter.retarget(part.share, this.#host.clock.nowMs(), this.#lease());
     }
     this.#followMoves();
+    if (assignment.allowed?.duration !== undefined) this.sendLease();
     if (this.#isEnding && assignment.graceMs !== undefined) this.#host.onEnding(this.#graceLeftMs());
     this.#tick();
   }
@@ -175,6 +178,7 @@ export class ChildLoad {
     if (this.#batchBeganMs - shortestMs > this.#endAtMs())
       coverTime(part.arena.series, this.startAtMs, atMs - shortestMs);
     if (batch.isLast) target.close();
+    for (const held of batch.heldBack ?? []) recordHeldBack(part.arena.series, held);
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);
     part.cpuSeconds = batch.cpuSeconds;
@@ -308,7 +312,7 @@ export class ChildLoad {
       const unconfirmed = changes.around(Math.min(fromMs, nowMs)).filter((segment) => segment.fromMs <= nowMs);
       const open = unconfirmed.map(({ stripe }) => stripe).reduce(commonPart);
       const moves = { sinceMs: Math.max(0, changes.lastMs(nowMs)), open: { low: open.low, width: open.width }, held };
-      const wanted = { ...users, ...moves, stripe: stripeAt(share.segments, nowMs) };
+      const wanted = { ...users, ...moves, allowed: this.#assignment.allowed, stripe: stripeAt(share.segments, nowMs) };
       const text = JSON.stringify(wanted);
       if (worker === null || text === part.sent) continue;
       if (part.sent === "") this.#sendLease(worker);
@@ -372,7 +376,8 @@ export class ChildLoad {
   }
 
   #sendLease(worker: Worker): void {
-    const untilMs = Math.min(this.#host.clock.monotonicOf(this.#lease().untilMs), monotonicMs() + MAX_LEASE_MS);
+    const lastMs = Math.min(this.#lease().untilMs, allowedUntilMs(this.#assignment));
+    const untilMs = Math.min(this.#host.clock.monotonicOf(lastMs), monotonicMs() + MAX_LEASE_MS);
     worker.send({ kind: "lease", untilMs: Math.max(0, worker.childMs(untilMs)) });
   }
 

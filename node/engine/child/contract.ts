@@ -8,7 +8,8 @@
 // "users" also says when the stripe last changed (`sinceMs`). The process starts only users that are in the stripe `open`
 // and not in `held`, because the others may still be running elsewhere. It answers each change with "holds": that
 // `sinceMs`, and the users that it still runs outside its stripe (plan/schedule/moving-vus.ts). `firstPlaces` has the
-// place of each scenario's first user (plan/schedule/vu-placement.ts).
+// place of each scenario's first user (plan/schedule/vu-placement.ts). If the swarm has ceilings, they are in `allowed`
+// (plan/schedule/allowance.ts). The process keeps to its part of them, and its lease ends at the one on the duration.
 //
 // If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
 // process gets "ranges", which lists its VUs. It fetches "numbers" with "want", or the "starts" of arrivals with "upcoming",
@@ -28,6 +29,7 @@ import type { Scenario } from "../../plan/types.ts";
 import type { Letter } from "../mailbox/mail-schema.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Credentials } from "../recording/credentials.ts";
+import type { HeldBack } from "../recording/held-back.ts";
 import type { LogLine, Phase } from "../resources.ts";
 import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { AboutNumbers } from "./child-ranges.ts";
@@ -61,6 +63,7 @@ export interface ChildBatch {
   readonly addedMs?: readonly number[];
   /** The length of each period in which the process was kept from running. */
   readonly pausesMs?: readonly number[];
+  readonly heldBack?: readonly HeldBack[];
   /** The `version` of the latest "ranges", if the process has nothing left to do. */
   readonly idleVersion?: number;
 }

@@ -24,6 +24,7 @@ import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { recordHeldBack } from "../recording/held-back.ts";
 import { SecondCounter } from "../recording/second-counter.ts";
 import type { Iteration } from "../session/runner.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
@@ -81,6 +82,10 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #hardEndMs: number;
   /** True if a stop has set `#endMs`. Nothing that is overdue starts after it. */
   #isStopped = false;
+  /** When an arrival last had to wait for the ceiling on the VUs. All that were due by then have waited with it. */
+  #heldAtMs = Number.NEGATIVE_INFINITY;
+  /** The arrivals of a stall need many VUs at once. Until this time, a wait for that ceiling is thus due to the generator. */
+  #catchesUpUntilMs = Number.NEGATIVE_INFINITY;
 
   /** The scenario's limit on VUs, and this thread's part of it unless `#vus` itself limits them. */
   #maxVUs = Number.POSITIVE_INFINITY;
@@ -261,13 +266,27 @@ export class ArrivalRateLoad implements ScenarioLoad {
     else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
     // If the VUs had run out before a stall, the arrivals of that stall count as `max_vus` too.
     else if (isExpired && arrival.isOverdue && vu !== "none" && this.#demand?.hasRunOut && !hasWaited) return false;
+    else if (isExpired && arrival.atMs <= this.#heldAtMs) this.#dropAtCeiling(arrival);
     else if (isExpired || vu === "none") this.#expire(arrival, vu, hasWaited);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
     else if (vu === "busy") this.#passOrDrop(arrival, true);
+    else if (!this.#isAdmitted(arrival, nowMs)) return false;
     else if (hasRoom(worker)) this.#start(arrival, startMs, nowMs);
     else if (arrival.isOverdue) return false;
     else this.#drop("no_connection", arrival);
     return true;
+  }
+
+  #isAdmitted({ isOverdue, seenMs }: Due, nowMs: number): boolean {
+    if (this.#options.ceilings?.limiter?.admitsArrival(nowMs) !== false) return true;
+    if (isOverdue) this.#catchesUpUntilMs = Math.max(this.#catchesUpUntilMs, seenMs + this.#limitMs);
+    if (nowMs > this.#catchesUpUntilMs) this.#heldAtMs = nowMs;
+    return false;
+  }
+
+  #dropAtCeiling(arrival: Arrival): void {
+    this.#drop("ceiling", arrival);
+    recordHeldBack(this.#options.arena.series, { kind: "vus", iterations: 1 });
   }
 
   /** A thread whose overload has spread the run cannot start all overdue arrivals, so it passes on those about to expire. */
@@ -333,9 +352,12 @@ export class ArrivalRateLoad implements ScenarioLoad {
     assert(lateMs <= this.#limitMs, "no arrival starts later than its limit");
     this.#open--;
     this.#demand?.onStart(vu, nowMs - span.startMs, lateMs, isOverdue);
-    if (lateMs > ON_TIME_MS) arena.madeUp(scenario, lateMs);
-    if (lateMs > BEHIND_MS) this.#countInSecond(PER_SECOND.behind, "", atMs);
-    const intendedMs = lateMs > ON_TIME_MS ? null : clock.monotonicOf(atMs);
+    // A wait for the ceiling is neither the generator's delay nor the target's.
+    const wasHeld = atMs <= this.#heldAtMs;
+    if (wasHeld) recordHeldBack(arena.series, { kind: "vus", waitedMs: lateMs });
+    else if (lateMs > ON_TIME_MS) arena.madeUp(scenario, lateMs);
+    if (lateMs > BEHIND_MS && !wasHeld) this.#countInSecond(PER_SECOND.behind, "", atMs);
+    const intendedMs = lateMs > ON_TIME_MS || wasHeld ? null : clock.monotonicOf(atMs);
     inFlight.start(this.#droppedNumbers.exchange(k), vu, intendedMs, this.#ended, startMs);
     this.#showFree();
   }
@@ -344,6 +366,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const { arena, scenario, clock, gate, span, moves } = this.#options;
     const nowMs = clock.swarmOf(endMs);
     this.#vus.release(vu);
+    this.#options.ceilings?.limiter?.showBusy();
     if (this.#demand !== null) {
       this.#showFree();
       this.#notePause(nowMs);

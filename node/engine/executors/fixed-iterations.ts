@@ -46,6 +46,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #isFull = false;
   /** True if a ready VU could not start because the iterations that the agent has reserved so far are used up. */
   #isLimited = false;
+  /** True if a ceiling kept ready VUs from starting in the latest call of `turn`. */
+  #isHeld = false;
   /** `#unleasedMs` is the total time in which the agent was not allowed to send load. It is counted up to `#checkedMs`. */
   #unleasedMs = 0;
   #checkedMs = 0;
@@ -59,6 +61,14 @@ export class FixedIterationsLoad implements ScenarioLoad {
   }
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
+    const { ceilings, scenario } = this.#options;
+    this.#isHeld = false;
+    const hasMore = this.#startReady(nowMs, limit, lease);
+    ceilings?.limiter?.noteWaiting(scenario, this.#isHeld ? this.#ready.size : 0, nowMs);
+    return hasMore;
+  }
+
+  #startReady(nowMs: number, limit: number, lease: Lease): boolean {
     if (this.isOver(nowMs) || nowMs < this.#span.startMs) return false;
     if (!this.#table.hasDealt(this.#options.thread)) {
       if (this.#awaitsLease(nowMs, lease)) return false;
@@ -89,6 +99,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       const startMs = this.#options.clock.monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
+      this.#isHeld = !this.#isAdmitted(startMs);
+      if (this.#isHeld) return false;
       this.#ready.delete(user);
       if (this.#start(user, startMs)) continue;
       this.#ready.add(user);
@@ -103,7 +115,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (this.isOver(nowMs)) return Number.POSITIVE_INFINITY;
     if (nowMs < this.#span.startMs) return this.#span.startMs;
     if (this.#version !== this.#table.version) return nowMs;
-    if (this.#isFull || this.#isLimited) return nowMs + FULL_TICK_MS;
+    if (this.#isFull || this.#isLimited || this.#isHeld) return nowMs + FULL_TICK_MS;
     return this.#ready.size > 0 ? nowMs : Math.min(this.#span.endMs, this.#paced?.nextAtMs ?? this.#span.endMs);
   }
 
@@ -134,6 +146,11 @@ export class FixedIterationsLoad implements ScenarioLoad {
   /** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
   readonly #agentOwns = (stripe: Stripe, vu: number): boolean =>
     owns(stripe.within ?? stripe, (this.#table.pool.firstPlace ?? 0) + vu);
+
+  #isAdmitted(startMs: number): boolean {
+    const { ceilings, clock } = this.#options;
+    return ceilings?.limiter?.admitsLoop(clock.swarmOf(startMs)) !== false;
+  }
 
   #mayStart({ vu }: User): boolean {
     return this.#options.moves?.mayStart(this.#options.scenario, vu, this.#agentOwns) !== false;
@@ -215,7 +232,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (isEarly(user, nowMs)) return gate.wake();
     // If the iteration ended synchronously (its target is blocked), leave the VU to the next `turn` to avoid recursion.
     const goesOn = !this.#starting && this.#hasWork(user) && hasRoom(this.#options.worker);
-    if (goesOn && gate.isOpen(startMs) && this.#start(user, startMs)) {
+    // The VUs that wait for a ceiling come first.
+    if (goesOn && gate.isOpen(startMs) && !this.#isHeld && this.#isAdmitted(startMs) && this.#start(user, startMs)) {
       // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.
       if (this.#ready.has(user)) gate.wake();
       return;

@@ -17,6 +17,7 @@ import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Gate } from "../session/gate.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
+import type { Limiter } from "./limiter.ts";
 
 /** Counts a worker's iterations over all runs: those in flight now, and those started since the worker began. */
 export interface WorkerLoad {
@@ -43,6 +44,8 @@ export interface ScenarioOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
+  /** The limiter is null while the swarm has no ceiling on the rate or the VUs. */
+  readonly ceilings?: { readonly limiter: Limiter | null };
   readonly clock: Pick<SharedClock, "monotonicMs" | "monotonicOf" | "swarmOf">;
   /** In a closed-model executor, the minimum time between the starts of one VU's iterations. */
   readonly pacingMs?: number | undefined;

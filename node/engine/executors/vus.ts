@@ -108,6 +108,8 @@ export class VusLoad implements ScenarioLoad {
   /** The latest call of `turn`, and the number of ready VUs for which it had no time. */
   #turnMs = Number.NEGATIVE_INFINITY;
   #queued = 0;
+  /** True if a ceiling kept the ready VUs from starting in the latest call of `turn`. */
+  #isHeld = false;
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
@@ -131,7 +133,9 @@ export class VusLoad implements ScenarioLoad {
     const { startMs, endMs } = this.#span;
     if (nowMs < startMs) return false;
     this.#recordQueue(Math.min(nowMs, endMs));
+    const limiter = this.#options.ceilings?.limiter;
     if (nowMs >= endMs) {
+      limiter?.noteWaiting(this.#options.scenario, 0, endMs);
       // The end of the scenario does not extend the grace period of VUs that were ramped down.
       this.#interruptLeaving(nowMs);
       return false;
@@ -143,12 +147,15 @@ export class VusLoad implements ScenarioLoad {
     const readyCount = this.#ready.length;
     let taken = 0;
     let isFull = false;
+    this.#isHeld = false;
     while (taken < readyCount) {
       if (taken >= limit) break;
       const startMs = this.#options.clock.monotonicMs();
       isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
+      this.#isHeld = limiter?.admitsLoop(this.#options.clock.swarmOf(startMs)) === false;
+      if (this.#isHeld) break;
       const user = this.#ready[taken++]!;
       user.isReady = false;
       // Enforce `pacingMs` here too, because a retry or a redistribution of VUs can make a VU ready early.
@@ -156,6 +163,7 @@ export class VusLoad implements ScenarioLoad {
       else this.#refused.delete(user);
     }
     this.#ready.splice(0, taken);
+    limiter?.noteWaiting(this.#options.scenario, this.#isHeld ? readyCount - taken : 0, nowMs);
     // If the loop ended for a reason other than the in-flight limit, VUs that were already waiting still count as
     // waiting, so they are not counted as newly blocked later.
     this.#countMissed(isFull ? readyCount - taken : Math.min(this.#waiting, readyCount - taken), nowMs);
@@ -167,7 +175,7 @@ export class VusLoad implements ScenarioLoad {
     const { startMs, endMs } = this.#span;
     if (nowMs >= endMs) return Number.POSITIVE_INFINITY;
     if (nowMs < startMs) return startMs;
-    if (this.#ready.length > 0) return this.#waiting > 0 ? nowMs + FULL_TICK_MS : nowMs;
+    if (this.#ready.length > 0) return this.#waiting > 0 || this.#isHeld ? nowMs + FULL_TICK_MS : nowMs;
     const mayChange = this.#options.executor.kind === "ramping-vus" || this.#factors.length > 0;
     const rampMs = mayChange ? nowMs + RAMP_TICK_MS : Number.POSITIVE_INFINITY;
     return Math.min(rampMs, this.#retryAtMs, this.#paced?.nextAtMs ?? rampMs, nextChangeMs(this.#segments, nowMs));
@@ -406,7 +414,10 @@ export class VusLoad implements ScenarioLoad {
       !this.#starting &&
       hasRoom(this.#options.worker) &&
       this.#placement.owns(stripeAt(this.#segments, nowMs), user.v) &&
-      gate.isOpen(startMs)
+      gate.isOpen(startMs) &&
+      // The VUs that wait for a ceiling come first.
+      !this.#isHeld &&
+      this.#options.ceilings?.limiter?.admitsLoop(nowMs) !== false
     ) {
       this.#start(user, nowMs, startMs);
       // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.

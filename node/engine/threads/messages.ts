@@ -2,6 +2,7 @@
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
+import type { Allowed } from "../../plan/schedule/allowance.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
@@ -41,6 +42,9 @@ export interface RunUpdate {
   readonly run: string;
   readonly endAtMs: number;
   readonly graceMs?: number | undefined;
+  /** The ceilings, and the memory of `Limiter` if one of them bounds the rate or the VUs. */
+  readonly allowed?: Allowed | undefined;
+  readonly limiter?: SharedArrayBuffer | undefined;
   readonly factors?: readonly Factor[] | undefined;
   /** This thread's part of the load over time. Each segment gives a part and the time from which it applies. */
   readonly segments: readonly Segment[];

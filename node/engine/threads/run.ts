@@ -2,6 +2,7 @@
 
 import { FRESH_START_MS, LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
+import { allowedUntilMs } from "../../plan/schedule/allowance.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
@@ -24,12 +25,14 @@ import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arriv
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { FreeVus } from "../executors/free-vus.ts";
+import { Limiter } from "../executors/limiter.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
 import { NO_RUNNER, WaitingLoad } from "../executors/waiting.ts";
 import { Arena } from "../recording/arena.ts";
 import { Credentials } from "../recording/credentials.ts";
+import { recordHeldBack } from "../recording/held-back.ts";
 import { coverTime, noteScenarioEnd } from "../recording/overrun.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
@@ -86,6 +89,11 @@ export class RunLoad {
   readonly #arena: Arena;
   /** The swarm time at which the load ends. A stop changes it. */
   #endAtMs: number;
+  /** The ceiling on the duration allows no request from this swarm time on. */
+  #allowedUntilMs = Number.POSITIVE_INFINITY;
+  /** This holds a limiter once the swarm has a ceiling on the rate or the VUs, which an agent that joins may bring. */
+  readonly #ceilings: { limiter: Limiter | null } = { limiter: null };
+  #factors: RunUpdate["factors"];
   readonly #widthMs: number;
   readonly #gate: Gate;
   readonly #stop: StopOrder;
@@ -127,7 +135,7 @@ export class RunLoad {
       ? new SamplingArena(start.shape, start.memory, {
           plan: start.plan,
           timeOf: (monotonicMs) => deps.clock.swarmOf(monotonicMs),
-          activeVus: () => this.#parts.reduce((sum, { inFlight }) => sum + inFlight.size, 0),
+          activeVus: this.#busyVus,
           post: (batch) => deps.notify({ kind: "samples", run: start.run, batch }),
         })
       : new Arena(start.shape, start.memory);
@@ -142,7 +150,8 @@ export class RunLoad {
     resources.setupData = inputs.setupData;
     // A large result of setup is searched now, because doing so in an iteration would trip the watchdog.
     this.#arena.series.credentials = Credentials.of(resources);
-    const stop = (this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0)));
+    this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0));
+    this.#followCeilings(start);
     const { setupDataAtMs } = start;
     const isRenewed = setupDataAtMs !== undefined && !ignoresLease;
     const resumption = isRenewed ? new Resumption(start.plan.renewEveryMs!, setupDataAtMs, clock.lease()) : null;
@@ -150,7 +159,7 @@ export class RunLoad {
     // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
     const isOpen = (monotonic = clock.monotonicMs()): boolean =>
       !resources.isAborted &&
-      stop.allowsRequests(clock.swarmOf(monotonic)) &&
+      this.#allowsRequests(clock.swarmOf(monotonic)) &&
       (ignoresLease || clock.isLeased(monotonic)) &&
       (resumption === null || !resumption.isHeld(clock.leaseGeneration()));
     this.#gate = new Gate(isOpen, wake);
@@ -194,14 +203,15 @@ export class RunLoad {
       ownership?.followLease();
       if (nowMs >= span.startMs && !this.#lapsed) deal?.();
       if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
-      if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
+      if (nowMs >= span.hardEndMs && inFlight.size > 0) this.#endGracefulStop(inFlight, span);
       if (this.#resources.isAborted && nowMs < span.endMs) continue;
       if (load.turn(nowMs, limit, lease)) more = true;
     }
+    this.#ceilings.limiter?.showBusy();
     if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
     if (this.#untimed.size > 0) this.#timeEnds(nowMs);
     if (this.#predecessors.length > 0) this.#reportEnds(nowMs);
-    if (this.#resources.isAborted || !this.#stop.allowsRequests(nowMs)) return false;
+    if (this.#resources.isAborted || !this.#allowsRequests(nowMs)) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
     const tookMs = loop.afterWork(beganMs);
     if (tookMs > PROMPT_MS) this.#maxStarts = Math.ceil((this.#maxStarts * PROMPT_MS) / tookMs / 2);
@@ -233,6 +243,7 @@ export class RunLoad {
     this.#resumption?.takeResult(message.setupDataAtMs!, () => this.#parts.flatMap(({ inFlight }) => inFlight.all()));
     this.#segments = segments;
     this.#endAtMs = message.endAtMs;
+    this.#followCeilings(message);
     this.#timed = withStarts(plan, message.starts);
     if (epoch !== this.#ends.epoch) this.#ends = { epoch, scenarios: [] };
     this.#timed.scenarios.forEach((scenario, index) => {
@@ -246,6 +257,37 @@ export class RunLoad {
       part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs }, nowMs, lease);
     });
     this.wait(segments, message.waits);
+  }
+
+  #followCeilings({ allowed, limiter: memory, factors }: RunUpdate): void {
+    this.#factors = factors;
+    this.#allowedUntilMs = allowedUntilMs({ startAtMs: this.startAtMs, allowed });
+    if (memory === undefined || allowed === undefined) return;
+    this.#ceilings.limiter ??= new Limiter({
+      memory,
+      thread: this.#start.thread,
+      series: this.#arena.series,
+      worker: this.#deps.worker,
+      busy: this.#busyVus,
+      momentAt: (nowMs) => {
+        const own = stripeAt(this.#segments, nowMs);
+        const elapsedMs = nowMs - this.startAtMs;
+        return { plan: this.#timed, factors: this.#factors ?? [], stripe: own.within ?? own, elapsedMs };
+      },
+    });
+    this.#ceilings.limiter.allowed = allowed;
+  }
+
+  readonly #busyVus = (): number => this.#parts.reduce((sum, { inFlight }) => sum + inFlight.size, 0);
+
+  #allowsRequests(swarmMs: number): boolean {
+    return swarmMs < this.#allowedUntilMs && this.#stop.allowsRequests(swarmMs);
+  }
+
+  #endGracefulStop(inFlight: InFlight, { hardEndMs }: Span): void {
+    if (hardEndMs > this.#allowedUntilMs)
+      recordHeldBack(this.#arena.series, { kind: "duration", iterations: inFlight.size });
+    inFlight.interrupt(() => true);
   }
 
   /** Gives a scenario its executor, now that the swarm has agreed on its start. */
@@ -410,6 +452,7 @@ export class RunLoad {
       ...common,
       ...data,
       runStartMs: startAtMs,
+      ceilings: this.#ceilings,
       pacingMs,
       onPassedToThread,
       onPassedToAgent,

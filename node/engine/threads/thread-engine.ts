@@ -6,6 +6,7 @@ import type { OpenCounts } from "../../budget/open-count.ts";
 import { returnFreedMemory } from "../../common/own-memory.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
+import { allowedUntilMs } from "../../plan/schedule/allowance.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
@@ -17,6 +18,7 @@ import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../../timing/clock.ts";
 import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
+import { allocateLimiter } from "../executors/limiter.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import type { RunInputs } from "../resources.ts";
@@ -68,6 +70,12 @@ const REPORT_SPREAD_MS = 900;
  */
 const MIN_DIAGNOSED_MS = 500;
 
+/**
+ * Iterations are interrupted this long after the ceiling on the duration, and start no request in that time. With less, a
+ * test that lasts exactly as long as it may would lose its last responses.
+ */
+const LAST_RESPONSES_MS = 1000;
+
 /** The state of one run in one load thread. */
 interface Part {
   readonly arena: Arena;
@@ -88,6 +96,7 @@ interface Run {
   readonly ends: ScenarioEnds;
   readonly freeVus: readonly SharedArrayBuffer[];
   readonly stop: SharedArrayBuffer;
+  limiter?: SharedArrayBuffer;
   beginning: Beginning;
   /** When a restarted process resumed the run, in swarm time. Fixed iterations of earlier scenarios are not run again. */
   readonly resumedAtMs: number;
@@ -195,10 +204,10 @@ export class ThreadEngine {
       this.#changeStart(run, a);
       return;
     }
-    const { segments, factors = [], ranges, starts, setupDataAtMs } = a;
+    const { segments, factors = [], ranges, starts, setupDataAtMs, allowed } = a;
     const { endAtMs, graceMs } =
       run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
-    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges, starts, setupDataAtMs };
+    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges, starts, setupDataAtMs, allowed };
     this.#renew(run, beginning.inputs);
     this.#orderStop(run, Math.min(a.interruptAtMs ?? Infinity, run.abortedAtMs ?? Infinity));
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
@@ -439,8 +448,13 @@ export class ThreadEngine {
   }
 
   #updateOf(index: number, run: Run): RunUpdate {
-    const { run: id, plan, startAtMs, endAtMs, factors, starts, setupDataAtMs } = run.assignment;
-    const graceMs = Math.min(run.assignment.graceMs ?? Infinity, new StopOrder(run.stop).interruptAtMs - endAtMs);
+    const { run: id, plan, startAtMs, endAtMs, factors, starts, setupDataAtMs, allowed } = run.assignment;
+    const interruptAtMs = Math.min(
+      new StopOrder(run.stop).interruptAtMs,
+      allowedUntilMs(run.assignment) + LAST_RESPONSES_MS,
+    );
+    const graceMs = Math.min(run.assignment.graceMs ?? Infinity, interruptAtMs - endAtMs);
+    if ((allowed?.rate ?? allowed?.vus) !== undefined) run.limiter ??= allocateLimiter(this.#threads.count);
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
     const assigned = withStarts(plan, starts).scenarios.map(({ startTimeMs }) =>
@@ -451,6 +465,8 @@ export class ThreadEngine {
       run: id,
       endAtMs,
       graceMs,
+      allowed,
+      limiter: run.limiter,
       factors,
       segments,
       assigned,

@@ -6,13 +6,10 @@ import type { Plan, Scenario } from "../types.ts";
 import { executorDurationMs } from "./duration.ts";
 import { hasFixedIterations } from "./iteration-shares.ts";
 import type { Ramp } from "./scaling.ts";
-import { earliestEndMs } from "./sequence.ts";
+import { earliestEndMs, isWaiting } from "./sequence.ts";
 
 export const CEILING_KINDS = ["rate", "vus", "duration"] as const;
 export type CeilingKind = (typeof CEILING_KINDS)[number];
-
-/** A measured rate may be this much above the ceiling. With less, late starts would stop a run that is just at it. */
-export const RATE_TOLERANCE = 1.05;
 
 /** Bounds one run in the whole swarm. `limit` is in iterations per second, in VUs or in milliseconds. */
 export interface Ceiling {
@@ -55,12 +52,12 @@ export function ceilingText(ceiling: Ceiling): string {
 }
 
 /** Returns words such as "500 iterations per second, which is more than --allow-rate 100 on the agent a". */
-export function excessText(figure: number, ceiling: Ceiling): string {
+function excessText(figure: number, ceiling: Ceiling): string {
   const text = { rate: `${figure} iterations per second`, vus: `${figure} VUs`, duration: formatDuration(figure) };
   return `${text[ceiling.kind]}, which is more than ${ceilingText(ceiling)}`;
 }
 
-/** Returns an `excessText` for each ceiling that the plan is certain to pass. What is uncertain is measured in the run. */
+/** Returns an `excessText` for each ceiling that the plan is certain to pass. The engines hold back what is uncertain. */
 export function plannedExcesses(plan: Plan, ceilings: readonly Ceiling[], scaled = AS_PLANNED): string[] {
   return ceilings.flatMap((ceiling) => {
     const figure = ceiling.kind === "duration" ? certainDurationMs(plan) : peakOf(plan, ceiling.kind, scaled);
@@ -83,7 +80,7 @@ function peakOf(plan: Plan, kind: "rate" | "vus", scaled: Scaled): number {
   const legsOf = (scenario: Scenario): Leg[] =>
     "curve" in scenario.executor === (kind === "rate") ? scaledLegs(scenario, scaled) : [];
   // A scenario whose start is not known may never run beside the others, so it counts by itself.
-  const isTimed = ({ after }: Scenario): boolean => after === undefined && !plan.hasLiveVus && !plan.sharesPlaces;
+  const isTimed = (one: Scenario): boolean => !isWaiting(one) && !plan.hasLiveVus && !plan.sharesPlaces;
   const groups = [plan.scenarios.filter(isTimed), ...plan.scenarios.filter((one) => !isTimed(one)).map((one) => [one])];
   const peak = Math.max(...groups.map((group) => peakOfSum(group.map(legsOf), scaled.fromMs)));
   // Rates that add up to the ceiling exactly must not pass it through a rounding error.

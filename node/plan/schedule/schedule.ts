@@ -2,6 +2,7 @@
 // stripes, or parts of the arrivals, that it owns over time.
 
 import type { Plan } from "../types.ts";
+import type { Allowed } from "./allowance.ts";
 import type { RateCurve } from "./curve.ts";
 import type { RangeOrders } from "./pools.ts";
 import type { Factor } from "./scaling.ts";
@@ -33,6 +34,8 @@ export interface Assignment {
   readonly graceMs?: number | undefined;
   /** When a stop interrupts the iterations that are still in flight, whatever grace they have left. */
   readonly interruptAtMs?: number | undefined;
+  /** The field is absent if the swarm has no ceilings. */
+  readonly allowed?: Allowed | undefined;
   /** This agent's part of the load over time, sorted by time. The first segment also applies to all earlier instants. */
   readonly segments: readonly Segment[];
   /** The scaling steps of the run. The field is absent if the run was never scaled. */

@@ -8,6 +8,7 @@ import { followsK6 } from "../k6-conventions.ts";
 import { hasOnlyWarmedUp } from "../warm-up.ts";
 import { baselineReasons } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
+import { muchHeldBack } from "./held-back.ts";
 import { hasLostTeardown, hasRunOutOfResources, planLimits, shortfallsOf, unreachedRequests } from "./missing-load.ts";
 import { plain } from "./reason.ts";
 import { type DenyingRule, onlyIf } from "./rule.ts";
@@ -104,7 +105,7 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
   {
     ...ownError("stopped at a ceiling", EXIT.abortedByThreshold),
     claim: "load",
-    when: "The load or the length of the run passed a [ceiling](../deploy.md#ceilings).",
+    when: "The run had not ended at a [ceiling](../deploy.md#ceilings), or was about to pass one.",
     find: (one) => (wasStoppedAtCeiling(one) ? [one.abort!.reason] : []),
   },
   {
@@ -203,6 +204,15 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
     ...decides("target", EXIT.thresholdsFailed, "failed"),
     find: (_, { unmet = [] }) => unmet.map((one) => ({ ...one, brief: one.text })),
     about: ["failures", "unknown"],
+  },
+  {
+    topic: "held back",
+    when: "[Ceilings](../deploy.md#ceilings) held back over 1 % of the load.",
+    ...decides("load", EXIT.rateNotMet, "held back by a ceiling"),
+    find: onlyIf(({ state }) => state === "finished", muchHeldBack),
+    about: ["load"],
+    warning: true,
+    explains: UNTESTED,
   },
   missingLoad("usual", "[Load is missing](load.md#exit-code-111)."),
 ];

@@ -7,6 +7,7 @@ import { nounOf } from "../metrics.ts";
 import { briefName } from "../periods.ts";
 import { baselineClause, failedCalls, failedChecks, failedRequests } from "./causes.ts";
 import { HAPPENED, periodReasons } from "./happened.ts";
+import { littleHeldBack } from "./held-back.ts";
 import { shortfallsOf } from "./missing-load.ts";
 import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
 import { bursts, inflatedTimings, inflation } from "./own-delay.ts";
@@ -209,9 +210,9 @@ const OF_THE_TEST: readonly HarmlessRule[] = [
     "iteration numbers were skipped",
   ),
   warns(
-    ["above a ceiling", "A short run passed `--allow-rate`.", "The target got the load of the test."],
-    warnings.rateAboveCeiling,
-    "the rate was above --allow-rate",
+    ["held back", "Ceilings held back up to 1 % of the load.", "So much may be missing for any reason."],
+    littleHeldBack,
+    "",
   ),
 ];
 

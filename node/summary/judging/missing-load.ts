@@ -166,10 +166,15 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
   );
 }
 
-/** Counts the dropped iterations that count against the generator. A run that was ended early drops its rest on purpose. */
+/**
+ * Counts the dropped iterations that count against the generator. A run that was ended early drops its rest on purpose, and
+ * a ceiling has a rule of its own.
+ */
 function droppedByGenerator({ iterations, state, stoppedByTest }: Summary): number {
   const isExcused = (reason: string): boolean =>
-    PLAN_LIMIT_REASONS.has(reason) || (reason === "stopped" && (state !== "finished" || stoppedByTest === true));
+    PLAN_LIMIT_REASONS.has(reason) ||
+    reason === "ceiling" ||
+    (reason === "stopped" && (state !== "finished" || stoppedByTest === true));
   return Object.entries(iterations.dropped).reduce((sum, [reason, count]) => sum + (isExcused(reason) ? 0 : count), 0);
 }
 

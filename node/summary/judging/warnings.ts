@@ -3,7 +3,6 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { OTHER } from "../../metrics/series/series.ts";
-import { excessText, RATE_TOLERANCE } from "../../plan/schedule/ceilings.ts";
 import { BY_SCENARIO_ONLY, LLM_METRICS } from "../../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "../change-view.ts";
 import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../failures.ts";
@@ -197,18 +196,6 @@ export function unreadyAgents({ unready = [] }: Summary): string[] {
   return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
     return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")} had no share of the load for all or part of the run: ${reason}`;
   });
-}
-
-/** The agents judge a measured rate over several seconds, so a short run may end before they can stop it. */
-export function rateAboveCeiling(summary: Summary): string[] {
-  const { rateCeiling, abort, iterations, durationSeconds } = summary;
-  if (rateCeiling === undefined || abort?.ceiling || !hasEnded(summary) || durationSeconds === 0) return [];
-  // A run of less than a second may start as many iterations as a whole second allows.
-  if (iterations.started <= rateCeiling.limit * RATE_TOLERANCE * Math.max(1, durationSeconds)) return [];
-  const rate = Number((iterations.started / durationSeconds).toFixed(1));
-  return [
-    `the run reached ${excessText(rate, { kind: "rate", ...rateCeiling })}, and ended before it could be stopped; set a rate, or add pauses`,
-  ];
 }
 
 /** A warning names this many agents, so that it stays short in a large swarm. */

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { measuredAbort } from "../../../node/core/control/ceilings.ts";
 import { plan } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
@@ -71,18 +70,11 @@ it("a ceiling outlives its agent, and stops a run that is scaled above it before
   assert.ok(swarm.of("c").assignment.endAtMs < fromMs);
 });
 
-// VUs that move between agents may count twice in one second. The last second of each row is not complete yet.
-for (const [vus, reached] of [
-  [[10, 10, 10, 0], null],
-  [[20, 0], null],
-  [[10, 10, 20, 0], null],
-  [[20, 10, 20, 20], null],
-  [[20, 20, 10, 0], null],
-  [[10, 20, 11, 0], "11"],
-])
-  it(`the VUs ${vus.join(", ")} of successive seconds ${reached ? "pass" : "keep"} a ceiling of 10`, () => {
-    const run = { spec: { plan: plan(1, 60) }, control: { ceilings: [{ kind: "vus", limit: 10, agent: "a" }] } };
-    const series = vus.map((count, t) => ({ t, started: 1, vus: count }));
-    const aborted = measuredAbort(run, { series, current: series.at(-2) }, 0);
-    assert.equal(aborted && /reached (\d+)/.exec(aborted.abort.reason)[1], reached);
-  });
+it("every engine is told of a ceiling that only one agent has", () => {
+  const swarm = Swarm.of("abc");
+  join(swarm, "d", { rate: 150, vus: 7 });
+  swarm.pass(15_000);
+  publish(swarm);
+  swarm.pass(1000);
+  for (const id of "abcd") assert.deepEqual(swarm.of(id).assignment.allowed, { rate: 150, vus: 7 });
+});

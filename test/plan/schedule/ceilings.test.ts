@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { plannedExcesses } from "../../../node/plan/schedule/ceilings.ts";
+import { withStarts } from "../../../node/plan/schedule/sequence.ts";
 import "../../../node/tools/table.ts";
 
 const CEILINGS = Object.entries({ rate: 100, vus: 10, duration: 60_000 }).map(([kind, limit]) => ({
@@ -20,7 +21,7 @@ const ramp = (startRate, target) => ({
 const vus = (vus, more) => ({ executor: "constant-vus", vus, duration: "20s", ...more });
 const fixed = (vus, iterations) => ({ executor: "shared-iterations", vus, iterations });
 
-for (const [name, scenarios, expected, scaled] of [
+for (const [name, scenarios, expected, scaled, starts] of [
   ["a plan at all ceilings", [rate(100, { duration: "1m" }), vus(10)], []],
   ["rates that add up to the ceiling with a rounding error", Array(7).fill(rate(100 / 7)), []],
   ["scenarios side by side", [rate(60), rate(60, { startTime: "19s" })], ["120 iterations per second"]],
@@ -29,6 +30,13 @@ for (const [name, scenarios, expected, scaled] of [
   ["the end of a ramp", [ramp(0, 101)], ["101 iterations per second"]],
   ["a dependent by itself", [fixed(1, 1), rate(200, { startAfter: "s0" })], ["200 iterations per second"]],
   ["a dependent whose start is unknown", [fixed(8, 8), vus(8, { startAfter: "s0" })], []],
+  [
+    "dependents whose starts are agreed",
+    [fixed(1, 1), ...Array(2).fill(rate(60, { startAfter: "s0" }))],
+    ["120 iterations per second"],
+    undefined,
+    [null, 5000, 5000],
+  ],
   ["VUs that start together", [fixed(6, 100), vus(5)], ["11 VUs"]],
   ["a limit of VUs that may not be needed", [rate(1, { maxVUs: 1000 })], []],
   ["a late end", [rate(1, { startTime: "50s" })], ["1m10s"]],
@@ -43,6 +51,8 @@ for (const [name, scenarios, expected, scaled] of [
       JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios: Object.fromEntries(named) }),
     );
     assert.ok(parsed.ok, JSON.stringify(parsed.faults));
-    const figures = plannedExcesses(parsed.plan, CEILINGS, scaled).map((text) => text.split(",")[0]);
+    const figures = plannedExcesses(starts ? withStarts(parsed.plan, starts) : parsed.plan, CEILINGS, scaled).map(
+      (text) => text.split(",")[0],
+    );
     assert.deepEqual(figures, expected);
   });

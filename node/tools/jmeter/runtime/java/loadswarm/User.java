@@ -58,6 +58,8 @@ final class User {
   private double movedMs;
   private long cpuNs;
   private boolean hasSampledInLoop;
+  /** True while the current loop counts against the ceilings. */
+  private boolean isAdmitted;
   private volatile boolean hasStarted;
   private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
   private Throwable death;
@@ -183,13 +185,31 @@ final class User {
     if (!Failable.getAsBoolean(() -> IS_RUNNING.getBoolean(jmeter))) throw new JMeterStopThreadException();
     endLoop(true);
     awaitLease();
-    if (group.isDivided && !group.isOpen()) {
-      if (hasTakenLastLoop || group.worker.isEnding || (!group.hasLoops && group.hasMoved(number))) throw leave();
-      if (group.hasLoops) takeLoop();
-    }
+    boolean isShared = group.isDivided && !group.isOpen();
+    if (isShared && (hasTakenLastLoop || mustLeave())) throw leave();
+    if (group.scenario >= 0 && group.worker.allowed != null) awaitCeilings(isShared);
+    if (isShared && group.hasLoops) takeLoop();
     hasSampledInLoop = false;
     loopStartMs = Link.nowMs();
     group.worker.results.loopStarted(group.scenario);
+  }
+
+  private boolean mustLeave() {
+    return group.worker.isEnding || (!group.hasLoops && group.hasMoved(number));
+  }
+
+  private void awaitCeilings(boolean isShared) {
+    Worker worker = group.worker;
+    Ceilings ceilings = worker.ceilings;
+    synchronized (ceilings) {
+      for (String kind; (kind = ceilings.begin(worker.allowed, worker.shareOf(null))) != null;) {
+        if (isShared && mustLeave()) throw leave();
+        double sinceMs = Link.nowMs();
+        pause(ceilings);
+        ceilings.waited(kind, Link.nowMs() - sinceMs);
+      }
+    }
+    isAdmitted = true;
   }
 
   private void takeLoop() {
@@ -209,6 +229,8 @@ final class User {
   }
 
   private void endLoop(boolean isComplete) {
+    if (isAdmitted) group.worker.ceilings.end();
+    isAdmitted = false;
     if (!Double.isNaN(loopStartMs))
       group.worker.results.loopEnded(group.scenario, isComplete ? Link.nowMs() - loopStartMs : -1);
     loopStartMs = Double.NaN;

@@ -35,6 +35,9 @@ final class Worker {
   final Script script;
   final SharedValues shared;
   final long seed;
+  final Ceilings ceilings = new Ceilings();
+  /** The ceilings of the swarm, or null if it has none. */
+  volatile JsonNode allowed;
   /** The engine that elements and scripts call to stop the test. */
   final StandardJMeterEngine engine = new StandardJMeterEngine() {
     @Override
@@ -248,6 +251,7 @@ final class Worker {
   private void follow(JsonNode message) throws IOException {
     boolean isFirst = users == null;
     users = message;
+    allowed = message.get("allowed");
     if (isFirst) {
       setupData.apply(null);
       isStopping |= setupData.isStopped;
@@ -408,6 +412,7 @@ final class Worker {
     batch.putAll(results.stalls.drain());
     var uses = Uses.drain(phase == null ? isLoadOver || idleVersion >= 0 : steps.isEmpty());
     if (uses != null) batch.put("uses", uses);
+    if (allowed != null) batch.put("heldBack", ceilings.drain());
     batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
     var users = script.load.stream().flatMap(group -> group.users.values().stream());
     batch.put("waiting", users.flatMap(user -> user.waiting(nowMs).stream()).limit(MAX_WAITING_LISTED).toList());

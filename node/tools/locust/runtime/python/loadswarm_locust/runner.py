@@ -221,8 +221,10 @@ class AgentRunner:
         users, before = self._users, self._applied
         if self._own_state is None and wanted["stripe"]["width"] < CIRCLE:
             self._own_state = OwnState(self._rows.is_divided, self._name_own_state)
-        total = wanted["total"]
         stripe, deals = wanted["stripe"], self._deals
+        allowed = wanted.get("allowed", {})
+        total = users.ceilings.allowed_users(wanted["total"], allowed.get("vus"), stripe["width"] / CIRCLE)
+        users.ceilings.until = self._start + allowed.get("duration", math.inf) / 1000
         is_same_share = stripe == before["stripe"] and deals == before["deals"]
         self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
@@ -245,6 +247,8 @@ class AgentRunner:
         numbers = range(before["total"] if is_same_share and not has_gaps and not self._is_waiting else 0, total)
         new = [k for k in numbers if holds(stripe, position_of(k, deals)) and k not in users.running and classes[k]]
         self._runner.target_user_count = self._target_count(wanted["target"], len(users.running) + len(new))
+        if "rate" in allowed:
+            users.ceilings.limit_rate(allowed["rate"] * max(1, len(users.running) + len(new)) / max(1, total))
         held = {place for vus in wanted["held"] for place in vus} | {place_of(k, deals) for k in users.moving}
         free = [k for k in new if place_of(k, deals) not in held and holds(wanted["open"], position_of(k, deals))]
         free = free if is_leased else []
@@ -396,6 +400,7 @@ class AgentRunner:
             "hasUnhandled": has_unhandled,
             "spawned": spawned,
             "waiting": self._waiting.among(self._runner.user_greenlets),
+            "heldBack": self._users.ceilings.take(),
             "isLast": is_last,
         }
         pipe.send({**batch, **self._results.take(is_last)})

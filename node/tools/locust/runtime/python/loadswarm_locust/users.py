@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from time import perf_counter
+from time import monotonic, perf_counter
 from typing import Any
 
 import gevent
@@ -16,6 +16,7 @@ from locust.stats import StatsError
 from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING
 
 from . import pipe
+from .ceilings import Ceilings
 from .lease import Lease
 from .results import Results
 
@@ -74,6 +75,7 @@ class Users:
         self._alive_at = 0.0
         self.lease = Lease(self._needs_lease)
         self.lease.install()
+        self.ceilings = Ceilings(self._leave_out_of_iteration)
         self._listen()
 
     def _user_of(self, greenlet: Any) -> Any:
@@ -172,6 +174,10 @@ class Users:
         TaskSet.wait = wait
         TaskSet._sleep = sleep
 
+    def _leave_out_of_iteration(self, seconds: float) -> None:
+        if (current := getcurrent()) in self._since:
+            self._since[current] += seconds
+
     def _say_alive(self) -> None:
         self._alive_at = perf_counter() + ALIVE_SECONDS
         pipe.say_alive()
@@ -187,6 +193,7 @@ class Users:
         self.running[number] = None
         try:
             user = user_class(self._environment)
+            self.ceilings.pace_start(user)
             user.start(self._environment.runner.user_greenlets)
         except Exception as error:
             self._results.exception(error, error.__traceback__)
@@ -217,7 +224,8 @@ class Users:
         """Stops users without blocking. As in Locust, a user gets the timeout for its task, then runs `on_stop`."""
         if not numbers:
             return
-        if not self.lease.is_valid():
+        # The lease also ends at the ceiling on the duration, where `_cut_short_after` must count the tasks.
+        if not self.lease.is_valid() and monotonic() < self.ceilings.until:
             timeout_seconds = 0
         busy = []
         for number in numbers:
@@ -256,9 +264,13 @@ class Users:
         raise GreenletExit
 
     def _cut_short_after(self, greenlets: list[Any], seconds: float) -> None:
-        gevent.joinall(greenlets, timeout=seconds)
+        allowed_seconds = max(0, self.ceilings.until - monotonic())
+        gevent.joinall(greenlets, timeout=min(seconds, allowed_seconds))
         if late := [each for each in greenlets if not each.dead]:
-            logger.info("Not all users finished their tasks in %s seconds. Stopping them...", seconds)
+            if allowed_seconds < seconds:
+                self.ceilings.cut_short += len(late)
+            else:
+                logger.info("Not all users finished their tasks in %s seconds. Stopping them...", seconds)
             self._cut_short(late)
 
     def _cut_short(self, greenlets: list[Any]) -> None:

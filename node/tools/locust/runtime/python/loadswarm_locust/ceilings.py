@@ -1,0 +1,125 @@
+"""Holds the users of this process to the swarm's ceilings, as engine/executors/limiter.ts does for load threads."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from time import monotonic
+from typing import Any, Callable
+
+import gevent
+from gevent.lock import Semaphore
+from locust import TaskSet
+from locust.exception import StopUser
+from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING, DefaultTaskSet
+
+#: This many starts are remembered. Above that rate, the window is shorter than a second.
+MAX_STARTS = 4096
+#: The user whose turn is next looks at this interval whether this process's part of the rate has changed.
+POLL_SECONDS = 0.05
+
+
+class Ceilings:
+    def __init__(self, on_waited: Callable[[float], None]) -> None:
+        #: No request of a task starts after this time.
+        self.until = math.inf
+        #: The number of tasks that were still running then.
+        self.cut_short = 0
+        self._on_waited = on_waited
+        self._rate = math.inf
+        self._starts: deque[float] = deque(maxlen=MAX_STARTS)
+        self._turn = Semaphore()
+        #: The users that have waited before `on_start`, which thus belongs to their first task.
+        self._admitted: set[Any] = set()
+        self._waited = {"rate": 0.0, "vus": 0.0}
+        self._left_out = 0.0
+        self._counted_at = monotonic()
+
+    def allowed_users(self, total: int, limit: int | None, part: float) -> int:
+        """Returns how many of the swarm's `total` users may run. This process accounts for a `part` of the others."""
+        allowed = min(total, limit or total)
+        self._count_left_out()
+        self._left_out = (total - allowed) * part
+        return allowed
+
+    def limit_rate(self, rate: float) -> None:
+        """Tasks are wrapped only now, so that a run without this ceiling pays nothing."""
+        if self._rate == math.inf:
+            for kind in (TaskSet, DefaultTaskSet):
+                kind.execute_task = self._paced(kind.execute_task)
+        self._rate = rate
+
+    def pace_start(self, user: Any) -> None:
+        """Makes a new user wait before `on_start`, which may send requests too."""
+        if self._rate == math.inf:
+            return
+        run = user.run
+
+        def paced() -> None:
+            self._wait()
+            self._admitted.add(user)
+            try:
+                run()
+            finally:
+                self._admitted.discard(user)
+
+        user.run = paced
+
+    def take(self) -> list[dict[str, Any]]:
+        """Returns what has been held back since the last call."""
+        self._count_left_out()
+        held: list[dict[str, Any]] = [
+            {"kind": kind, "waitedMs": 1000 * seconds} for kind, seconds in self._waited.items() if seconds
+        ]
+        if self.cut_short:
+            held.append({"kind": "duration", "iterations": self.cut_short})
+        self._waited = dict.fromkeys(self._waited, 0.0)
+        self.cut_short = 0
+        return held
+
+    def _count_left_out(self) -> None:
+        now = monotonic()
+        self._waited["vus"] += self._left_out * (now - self._counted_at)
+        self._counted_at = now
+
+    def _paced(self, execute: Any) -> Any:
+        def paced(task_set: Any, task: Any) -> None:
+            user = task_set.user
+            if user in self._admitted:
+                # A nested TaskSet is a class, and only its own tasks count.
+                if not isinstance(task, type):
+                    self._admitted.remove(user)
+            elif not isinstance(task, type) and (self._turn.locked() or not self._take_start()):
+                if user._state == LOCUST_STATE_STOPPING:
+                    raise StopUser
+                # In this state, a stop ends the user at once.
+                state, user._state = user._state, LOCUST_STATE_WAITING
+                self._wait()
+                user._state = state
+            execute(task_set, task)
+
+        return paced
+
+    def _wait(self) -> None:
+        if not self._turn.locked() and self._take_start():
+            return
+        began = monotonic()
+        try:
+            with self._turn:
+                while not self._take_start():
+                    gevent.sleep(min(POLL_SECONDS, self._next_start() - monotonic()))
+        finally:
+            seconds = monotonic() - began
+            self._waited["rate"] += seconds
+            self._on_waited(seconds)
+
+    def _next_start(self) -> float:
+        size = min(MAX_STARTS, math.ceil(self._rate))
+        return -math.inf if len(self._starts) < size else self._starts[-size] + size / self._rate
+
+    def _take_start(self) -> bool:
+        now = monotonic()
+        if now < self._next_start():
+            return False
+        self._starts.append(now)
+        return True
