@@ -68,7 +68,7 @@ function environment(): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(own), ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE };
 }
 
-function finished(child: ReturnType<typeof spawn>): Promise<Finished> {
+export function finished(child: ReturnType<typeof spawn>): Promise<Finished> {
   let stdout = "";
   let stderr = "";
   child.stdout!.on("data", (chunk) => (stdout += String(chunk)));

@@ -1,0 +1,116 @@
+// Tests in virtual time that generated loads keep to the ceilings in every second, on swarms of several agents and threads,
+// and that a ceiling changes nothing for a load within it.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { SwarmMachine } from "../../../node/core/machine.ts";
+import { parsePlan } from "../../../node/plan/parse.ts";
+import { exitCode, withOutcome } from "../../../node/summary/judging/judge.ts";
+import "../../../node/tools/table.ts";
+import { SimulatedIteration } from "../../../sim/agent/iteration.ts";
+import { World } from "../../../sim/world/world.ts";
+import { seedsOf } from "../../support/nightly.ts";
+import { Random } from "../../support/random.ts";
+
+function draw(seed) {
+  const random = new Random(seed);
+  const seconds = random.pick([1, 2, 5]);
+  const duration = `${seconds}s`;
+  const vus = random.integer(1, 12);
+  const kind = random.pick(["rate", "rate", "vus", "duration"]);
+  const iterationMs = { rate: random.pick([20, 50]), vus: 900, duration: 8000 }[kind];
+  const ofVus = random.pick([
+    { executor: "constant-vus", vus, duration },
+    { executor: "ramping-vus", startVUs: vus, stages: [{ duration, target: 2 * vus }] },
+    { executor: "per-vu-iterations", vus, iterations: 16 },
+    { executor: "shared-iterations", vus, iterations: 16 * vus },
+  ]);
+  const arrivals = (rate) => ({ executor: "constant-arrival-rate", rate, duration });
+  const scenarios = {
+    rate: [ofVus, ...(random.next() < 0.4 ? [arrivals(5)] : [])],
+    vus: [arrivals(40), ...(random.next() < 0.4 ? [{ executor: "constant-vus", vus: 3, duration }] : [])],
+    duration: [random.pick([arrivals(10), { executor: "constant-vus", vus, duration }])],
+  }[kind];
+  return {
+    seed,
+    kind,
+    iterationMs,
+    scenarios,
+    agents: random.integer(1, 4),
+    threads: random.integer(1, 3),
+    low: { rate: random.integer(7, 12), vus: random.integer(8, 20), duration: 1000 * seconds + random.pick([0, 700]) }[
+      kind
+    ],
+    factor: kind === "rate" && seconds === 5 && scenarios.length === 1 && "duration" in ofVus ? 3 : 1,
+  };
+}
+
+/** Only the first agent has the ceiling. Returns when iterations began, and until when they could send, from the start of the run. */
+function simulate({ seed, kind, iterationMs, scenarios, agents, threads, factor }, limit) {
+  const named = scenarios.map((one, i) => [`s${i}`, { ...one, gracefulStop: "1h", flow: [{ get: `/${i}` }] }]);
+  const { plan } = parsePlan(
+    JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios: Object.fromEntries(named) }),
+  );
+  let ceilings = limit === null ? [] : [{ kind, limit, agent: "strict" }];
+  let assigned;
+  const timesMs = [];
+  let lastMs = 0;
+  const runnerOf = (thread, context) => {
+    const behaviour = {
+      thread,
+      context,
+      durationMsOf: () => iterationMs,
+      cpuMs: () => 0,
+      send: (_, atMs) => timesMs.push(atMs),
+      onRun: (_vu, _fromMs, toMs) => (lastMs = Math.max(lastMs, toMs)),
+      onCutShort() {},
+      onToken: null,
+    };
+    return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release() {} };
+  };
+  const world = new World(seed, {
+    make: (self, ...rest) => new SwarmMachine({ ...self, ceilings }, ...rest),
+    threading: { threads, iterationMs: [], runnerOf },
+    phaseEffect: (_, effect) => void (assigned = effect.assignment ?? assigned),
+  });
+  for (let i = 0; i < agents; i++, ceilings = []) world.join();
+  world.runFor(4000);
+  const asked = world.living().at(-1);
+  world.publish(asked, plan);
+  world.runFor(3000);
+  if (factor !== 1) world.scale(asked, assigned.run, factor, () => {});
+  for (let s = 0; s < 300 && world.running().some(({ engine }) => engine.hasRuns); s++) world.runFor(1000);
+  world.runFor(1000);
+  return {
+    startsMs: timesMs.map((atMs) => atMs - assigned.startAtMs).sort((a, b) => a - b),
+    lastMs: lastMs - assigned.startAtMs,
+    summary: withOutcome(world.summary(asked, assigned.run).summary),
+  };
+}
+
+const mostWithin = (timesMs, ms) =>
+  Math.max(...timesMs.map((fromMs) => timesMs.filter((atMs) => atMs >= fromMs && atMs < fromMs + ms).length));
+
+for (const seed of seedsOf("1-3,5,12,14,16", "1-300")) {
+  const run = draw(seed);
+  const { kind, low, agents, iterationMs } = run;
+  const measured = ({ startsMs, lastMs }) =>
+    ({ rate: mostWithin(startsMs, 995), vus: mostWithin(startsMs, iterationMs), duration: lastMs })[kind];
+
+  it(`seed ${seed}: ${run.scenarios.map(({ executor }) => executor).join(" and ")} on ${agents} agents, by ${kind}`, () => {
+    const held = simulate(run, low);
+    // Each agent rounds its part of a second's iterations up.
+    assert.ok(measured(held) <= low + (kind === "rate" ? agents - 1 : 0), `${measured(held)} at a ceiling of ${low}`);
+    assert.deepEqual([exitCode(held.summary), held.summary.heldBack?.map((one) => one.kind)], [111, [kind]]);
+    assert.equal(held.summary.outcome.findings[0].topic, "held back");
+
+    const free = simulate(run, null);
+    // Arrivals are not divided evenly within so short a time, so several agents need some VUs to spare.
+    const spare = { rate: agents > 1 ? 0.15 * measured(free) : 1, vus: 3 * agents - 2, duration: 100 }[kind];
+    // A ramp reaches its highest rate only at its end, so no whole second shows it.
+    const [{ stages }, beside] = run.scenarios;
+    const peak = stages === undefined ? 0 : (1000 * stages[0].target) / iterationMs + (beside?.rate ?? 0);
+    const within = simulate(run, Math.ceil(Math.max(measured(free), peak) + spare));
+    assert.deepEqual([within.startsMs.length, within.summary.heldBack], [free.startsMs.length, undefined]);
+  });
+}
