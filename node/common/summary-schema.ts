@@ -591,10 +591,7 @@ export const SUMMARY = v.object({
   ),
   /** The lowest `--allow-rate` of the agents, and one agent that has it. It is present only if the plan does not fix the rate. */
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
-  /**
-   * The ceilings that have held load back. VUs waited for one during `vuSeconds`, and it dropped or interrupted `iterations`.
-   * The `limit` of a duration is in milliseconds.
-   */
+  /** What each ceiling has cost in waits and in whole iterations. */
   heldBack: optional(
     v.array(
       v.object({

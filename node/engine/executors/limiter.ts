@@ -6,7 +6,6 @@
 import { type Allowed, type Moment, rateAllowance, vuAllowance } from "../../plan/schedule/allowance.ts";
 import { recordHeldBack } from "../recording/held-back.ts";
 import type { Recorder } from "../recording/recorder.ts";
-import type { WorkerLoad } from "./scenario.ts";
 
 /** This many starts are remembered. Above that rate, the window is shorter than a second. */
 const MAX_STARTS = 4096;
@@ -19,7 +18,7 @@ export interface LimiterOptions {
   readonly memory: SharedArrayBuffer;
   readonly thread: number;
   readonly series: Recorder;
-  readonly worker: Pick<WorkerLoad, "starts">;
+  readonly worker: { readonly starts: number };
   momentAt(nowMs: number): Moment;
   /** Returns the number of the run's iterations that are in flight in this thread. */
   busy(): number;
