@@ -21,7 +21,7 @@ function totals(n: number, sketch: SketchData): Totals {
         started: 8 * n,
         completed: 7 * n,
         interrupted: n,
-        dropped: [n, n, 0, 0, 0, 0, 0],
+        dropped: [n, n, 0, 0, 0, 0, 0, 0],
         iterationDuration: sketch,
         pacing: sketch,
         phases: [sketch, sketch, sketch, sketch, sketch],
