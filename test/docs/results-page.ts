@@ -9,7 +9,8 @@ export const FILE = "docs/results/files.md";
 
 const COMMENTED_FIELD = /^ {2}\/\*\*(.*?)\*\/\s+(\w+)/gms;
 
-const { SUMMARY, ...PARTS } = schemas;
+// A stored summary has the same fields, which the page must not list twice.
+const { SUMMARY, STORED_SUMMARY: _stored, ...PARTS } = schemas;
 const typeNameOf = (name) => name.toLowerCase().replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase());
 const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typeNameOf(name)]));
 
