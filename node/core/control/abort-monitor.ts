@@ -1,5 +1,5 @@
 // Ends a run before its planned end: if an `abortOnFail` threshold fails or is blind, if its fixed iterations have completed,
-// or if the allow-list refuses all its requests. The first members in hash order are
+// if a ceiling has dropped too much of it, or if the allow-list refuses all its requests. The first members in hash order are
 // the run's monitors. Each checks every two seconds, and any one of them can end the run.
 
 import { MAX_REFUSALS } from "../../metrics/results.ts";
@@ -14,6 +14,7 @@ import type { Runs } from "../runs/runs.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { firstInHashOrder } from "../view/rings.ts";
+import { abortForVus, mayLackVus } from "./ceilings.ts";
 
 /** For this long after the end, no threshold aborts a run. With less, a run that ends as planned could count as aborted. */
 const FINAL_REPORTS_MS = 1000;
@@ -86,6 +87,8 @@ export class AbortMonitor {
     const { self } = this.#membership;
     // A finished run has nothing left to abort, even if a threshold fails.
     if (isFinished) return amended(run, { stopAtMs: nowMs, stopReason: "finished" }, self);
+    const ofVus = abortForVus(summary, nowMs);
+    if (ofVus !== null) return amended(run, ofVus, self);
     const abort = failed || isAfterEnd ? null : this.#blindAbort(run, summary, nowMs);
     if (!failed && abort === null) return null;
     return amended(
@@ -124,7 +127,7 @@ export class AbortMonitor {
       if (run.control.startAtMs === null || !this.#runs.isOurs(run)) return false;
       // As in k6, a threshold also aborts the iterations that outlast the planned end.
       if (!isActive(run, nowMs))
-        return plan.thresholds.some(({ abortOnFail }) => abortOnFail) && isDraining(run, nowMs);
+        return (plan.thresholds.some(({ abortOnFail }) => abortOnFail) || mayLackVus(run)) && isDraining(run, nowMs);
       return mayEndEarly(run) || (plan.hasCode && !this.#sending.has(run.spec.id));
     });
   }
@@ -144,7 +147,7 @@ function hasRequests({ requests, warmUp }: Summary): boolean {
 
 function mayEndEarly(run: RunRecord): boolean {
   const { thresholds, scenarios } = run.spec.plan;
-  if (run.spec.plan.mayEndEarly) return true;
+  if (run.spec.plan.mayEndEarly || mayLackVus(run)) return true;
   return (
     thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
   );

@@ -10,6 +10,10 @@ import type { RunControl, RunId, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { agreedStartsOf, timedPlanOf } from "../runs/sequence-record.ts";
+import type { Summary } from "../summary-type.ts";
+
+/** A run may miss this much of its load. With a lower value, runs that could still pass would be aborted. */
+const MAX_DROPPED_FRACTION = 0.01;
 
 export class Ceilings {
   readonly #own: readonly Ceiling[];
@@ -64,6 +68,24 @@ export class Ceilings {
     const [excess] = plannedExcesses(timedPlanOf(run), ceilings, scaled);
     return excess === undefined ? null : abortedAt(nowMs, `the run asks for ${excess}`);
   }
+}
+
+/** Returns whether the ceiling on the VUs can drop arrivals of the run. */
+export function mayLackVus({ spec, control }: RunRecord): boolean {
+  const hasCeiling = control.ceilings?.some(({ kind }) => kind === "vus") === true;
+  return hasCeiling && spec.plan.scenarios.some(({ executor }) => "curve" in executor);
+}
+
+/** Returns the abort of a run that can no longer pass, because that ceiling has dropped so much of it. Otherwise returns null. */
+export function abortForVus(summary: Summary, nowMs: number): Partial<RunControl> | null {
+  const { heldBack, iterations, durationSeconds, plannedSeconds = durationSeconds } = summary;
+  const held = heldBack?.find(({ kind }) => kind === "vus");
+  const planned = iterations.scheduled * Math.max(1, plannedSeconds / durationSeconds);
+  if (held === undefined || !(held.iterations > MAX_DROPPED_FRACTION * planned)) return null;
+  return abortedAt(
+    nowMs,
+    `the run needed more VUs than ${ceilingText(held)}, which dropped ${held.iterations} iterations`,
+  );
 }
 
 function durationOf({ control }: RunRecord): Ceiling | undefined {

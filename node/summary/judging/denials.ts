@@ -105,7 +105,7 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
   {
     ...ownError("stopped at a ceiling", EXIT.abortedByThreshold),
     claim: "load",
-    when: "The run had not ended at a [ceiling](../deploy.md#ceilings), or was about to pass one.",
+    when: "A [ceiling](../deploy.md#ceilings) stopped the run.",
     find: (one) => (wasStoppedAtCeiling(one) ? [one.abort!.reason] : []),
   },
   {

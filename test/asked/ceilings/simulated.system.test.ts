@@ -101,8 +101,13 @@ for (const seed of seedsOf("1-3,5,12,14,16", "1-300")) {
     const held = simulate(run, low);
     // Each agent rounds its part of a second's iterations up.
     assert.ok(measured(held) <= low + (kind === "rate" ? agents - 1 : 0), `${measured(held)} at a ceiling of ${low}`);
-    assert.deepEqual([exitCode(held.summary), held.summary.heldBack?.map((one) => one.kind)], [111, [kind]]);
-    assert.equal(held.summary.outcome.findings[0].topic, "held back");
+    assert.deepEqual(
+      held.summary.heldBack?.map((one) => one.kind),
+      [kind],
+    );
+    // A run that lacks VUs is stopped, unless it ends first.
+    const expected = kind === "vus" && held.summary.abort ? [108, "stopped at a ceiling"] : [111, "held back"];
+    assert.deepEqual([exitCode(held.summary), held.summary.outcome.findings[0].topic], expected);
 
     const free = simulate(run, null);
     // Arrivals are not divided evenly within so short a time, so several agents need some VUs to spare.

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { abortForVus } from "../../../node/core/control/ceilings.ts";
 import { plan } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
@@ -78,3 +79,17 @@ it("every engine is told of a ceiling that only one agent has", () => {
   swarm.pass(1000);
   for (const id of "abcd") assert.deepEqual(swarm.of(id).assignment.allowed, { rate: 150, vus: 7 });
 });
+
+// After 10 s, 1,000 iterations were due.
+for (const [dropped, plannedSeconds, isAborted] of [
+  [10, 10, false],
+  [11, 10, true],
+  [100, 100, false],
+  [101, 100, true],
+  [11, undefined, true],
+])
+  it(`${dropped} arrivals without a VU ${isAborted ? "abort" : "do not abort"} a run of ${plannedSeconds ?? "endless"} seconds`, () => {
+    const heldBack = [{ kind: "vus", limit: 10, agent: "a", iterations: dropped }];
+    const summary = { heldBack, iterations: { scheduled: 1000 }, durationSeconds: 10, plannedSeconds };
+    assert.equal(abortForVus(summary, 0) !== null, isAborted);
+  });
