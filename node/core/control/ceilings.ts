@@ -80,8 +80,9 @@ export function mayLackVus({ spec, control }: RunRecord): boolean {
 export function abortForVus(summary: Summary, nowMs: number): Partial<RunControl> | null {
   const { heldBack, iterations, durationSeconds, plannedSeconds = durationSeconds } = summary;
   const held = heldBack?.find(({ kind }) => kind === "vus");
+  if (held === undefined) return null;
   const planned = iterations.scheduled * Math.max(1, plannedSeconds / durationSeconds);
-  if (held === undefined || !(held.iterations > MAX_DROPPED_FRACTION * planned)) return null;
+  if (!(held.iterations > MAX_DROPPED_FRACTION * planned)) return null;
   return abortedAt(
     nowMs,
     `the run needed more VUs than ${ceilingText(held)}, which dropped ${held.iterations} iterations`,
