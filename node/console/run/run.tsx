@@ -85,15 +85,14 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     <>
       {hasEnded(summary) && <Verdict summary={summary} />}
       <CurrentPeriod summary={summary} />
-      <Joined run={run} />
       <div class="heading">
-        <Title summary={summary} />
+        <Title summary={summary} isKnown={error?.status !== 404} />
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
         {!status.readOnly && <Accept run={run} summary={summary} changed={refresh} />}
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}
       </div>
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}
-      {waitingText(summary) && <Waiting summary={summary} />}
+      <Notices run={run} summary={summary} />
       {error !== null && <Notice tone="warn">These figures are not current: {error.message}.</Notice>}
       <dl class="tiles">
         {tilesOf(summary).map((tile) => (
@@ -105,11 +104,6 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       {current !== "Charts" && account}
     </>
   );
-}
-
-function Joined({ run }: { run: string }): VNode | null {
-  if (!joinedRuns.has(run)) return null;
-  return <Notice tone="warn">No new run was started, because this plan already had this one.</Notice>;
 }
 
 function Verdict({ summary }: { summary: Summary }): VNode {
@@ -133,12 +127,17 @@ function CurrentPeriod({ summary }: { summary: Summary }): VNode | null {
   );
 }
 
-function Waiting({ summary }: { summary: Summary }): VNode {
-  const warning = endlessWarning(summary.queued);
+function Notices({ run, summary }: { run: string; summary: Summary }): VNode {
+  const [waiting, warning] = [waitingText(summary), endlessWarning(summary.queued)];
+  const losesTime = !hasEnded(summary) && isPaused(summary) && summary.plannedSeconds !== undefined;
   return (
     <>
-      <Notice>The run is {waitingText(summary)}.</Notice>
-      {warning !== null && <Notice tone="warn">{sentence(warning)}</Notice>}
+      {joinedRuns.has(run) && (
+        <Notice tone="warn">No new run was started, because this plan already had this one.</Notice>
+      )}
+      {waiting && <Notice>The run is {waiting}.</Notice>}
+      {waiting && warning !== null && <Notice tone="warn">{sentence(warning)}</Notice>}
+      {losesTime && <Notice tone="warn">The run's time goes on, and the load of the pause is not sent later.</Notice>}
     </>
   );
 }
@@ -150,8 +149,10 @@ function progressOf({ scenarios }: Summary): number {
   return hasSequence(scenarios) ? fractions.reduce((sum, one) => sum + one) / all.length : Math.min(1, ...fractions);
 }
 
-function Title({ summary }: { summary: Summary }): VNode {
-  const { text, tone } = outcomeOf(summary);
+/** `isKnown` is false if the agents have restarted without the run, which is then no longer going on. */
+function Title({ summary, isKnown }: { summary: Summary; isKnown: boolean }): VNode {
+  const { text, tone } =
+    isKnown || hasEnded(summary) ? outcomeOf(summary) : ({ text: "interrupted", tone: "bad" } as const);
   const isLive = !hasEnded(summary) && tone === "";
   return (
     <h1>
