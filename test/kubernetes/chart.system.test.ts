@@ -228,6 +228,7 @@ describe("the Helm chart", { skip }, () => {
   it("puts the values for scripts and the API where they belong", () => {
     const ingress = { enabled: true, className: "c", tlsSecret: "s", annotations: { a: "b" } };
     const objects = templated({
+      publishOnce: false,
       script: { source: "a", name: "test.ts", minAgents: 7 },
       files: { "users.csv": "b" },
       runSecrets: "r",

@@ -287,7 +287,7 @@ it("refuses to print a credential in an argument, a variable or a file, and show
   }
   for (const args of [
     ["plan.yaml", "-e", `API_TOKEN=${VALUE}`],
-    ["plan.yaml", "--include-env", "DATABASE_URL"],
+    ["test.js", "--include-env", "DATABASE_URL"],
     ["http://shop.test/", "-H", `Authorization: Bearer ${VALUE}`],
     [`http://shop.test/?api_key=${VALUE}`],
     ...Object.keys(files).map((script) => [script]),

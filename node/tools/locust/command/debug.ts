@@ -77,6 +77,11 @@ function linesOf({ user, name, ms, request, response, error }: Entry, style: Sty
     const body = bodyLines(Buffer.from(message.body, "base64"), style);
     return messageLines(masking.text(message.start), message.headers, body, style).map((line) => `  ${mark} ${line}`);
   };
+  if (request) {
+    const [method = "", path = ""] = request.start.split(" ");
+    const body = Buffer.from(request.body, "base64").toString();
+    masking.learnRequest({ method, origin: "", path, headers: request.headers, body, timeoutMs: 0, keepBody: false });
+  }
   const exchange = [...shown(request, ">"), ...shown(response, "<")];
   return [
     ...(name === undefined ? [] : [masking.text(name) + (typeof ms === "number" ? `: ${ms.toFixed(1)} ms` : "")]),
