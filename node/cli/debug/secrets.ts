@@ -70,7 +70,7 @@ export class Secrets implements Masking {
   }
 
   text(text: string): string {
-    const headers = [...this.#seen].flatMap(([value, name]) => [name, value]);
+    const headers = [...this.#request.headers, ...[...this.#seen].flatMap(([value, name]) => [name, value])];
     return maskCredentials(text, { ...this.#request, headers }, this.#mask);
   }
 
