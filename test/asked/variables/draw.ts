@@ -139,7 +139,8 @@ class Buyer(HttpUser):
 `,
   }),
   jmeter({ read, fallback, path }) {
-    const script = `url = ${read}; if (url == null) url = "\${__P(base,${fallback})}"; vars.put("base", url);`;
+    // BeanShell forgets a variable that is set to null.
+    const script = `vars.put("base", java.util.Objects.toString(${read}, "\${__P(base,${fallback})}"));`;
     const choose = element("JSR223PreProcessor", "choose", { scriptLanguage: "beanshell", script });
     return { "plan.jmx": jmx(group({ loops: 2 }, choose, http(fallback, `\${base}${path}`))) };
   },
