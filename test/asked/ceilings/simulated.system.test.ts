@@ -18,7 +18,8 @@ function draw(seed) {
   const duration = `${seconds}s`;
   const vus = random.integer(1, 12);
   const kind = random.pick(["rate", "rate", "vus", "duration"]);
-  const iterationMs = { rate: random.pick([20, 50]), vus: 900, duration: 8000 }[kind];
+  // No iteration ends together with its scenario, where a millisecond of clock error would decide on one more.
+  const iterationMs = { rate: random.pick([23, 47]), vus: 900, duration: 8000 }[kind];
   const ofVus = random.pick([
     { executor: "constant-vus", vus, duration },
     { executor: "ramping-vus", startVUs: vus, stages: [{ duration, target: 2 * vus }] },
@@ -116,6 +117,8 @@ for (const seed of seedsOf("1-3,5,12,14,16", "1-300")) {
     const [{ stages }, beside] = run.scenarios;
     const peak = stages === undefined ? 0 : (1000 * stages[0].target) / iterationMs + (beside?.rate ?? 0);
     const within = simulate(run, Math.ceil(Math.max(measured(free), peak) + spare));
-    assert.deepEqual([within.startsMs.length, within.summary.heldBack], [free.startsMs.length, undefined]);
+    assert.equal(within.summary.heldBack, undefined);
+    // The two swarms send different frames, so their clocks differ slightly, which can decide on one iteration.
+    assert.ok(Math.abs(within.startsMs.length - free.startsMs.length) <= 1, `${within.startsMs.length} iterations`);
   });
 }
