@@ -6,6 +6,7 @@ import type { Reply } from "../core/events.ts";
 import type { RunRecord } from "../core/records.ts";
 import { needsPreparation } from "../core/runs/phase-record.ts";
 import type { LoadEngine } from "../engine/engine.ts";
+import { isSameDocument } from "../engine/recording/unsent.ts";
 import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
 import type { TargetGuard } from "../net/guard.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
@@ -142,7 +143,7 @@ export class Commands {
     // A user who queues a plan expects a run after the earlier ones, so that request never joins one. A permit has a key.
     const isQueued = parsed.plan.start.queue === true;
     const ownKey = key ?? (isQueued && permit === null ? crypto.randomUUID() : null);
-    const request = { plan: parsed.plan, planHash: hash, key: ownKey, permit };
+    const request = { plan: parsed.plan, document: parsed.document, planHash: hash, key: ownKey, permit };
     checkPublishRequest(request, operators, this.#clock.nowMs(), startLeadMsOf(config));
     const mustBePrepared = needsPreparation(parsed);
     const unready = await this.#unreadyFor(request, mustBePrepared);
@@ -172,8 +173,8 @@ export class Commands {
       ...(permit === null ? {} : { permit }),
     });
     if (reply.kind !== "published") return this.#refusalOf(reply);
-    if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
-    rememberPlan(hash, reply.run.spec.plan);
+    if (!isSameDocument(reply.run.spec.document, parsed.document)) return { ok: false, faults: [KEY_REUSED] };
+    rememberPlan(reply.run.spec.planHash, reply.run.spec.plan);
     if (after !== null && reply.created) await this.#options.pending.follow(after, reply.run.spec.id);
     const askMembers = () => this.#options.results.gather(reply.run.spec.id);
     const { run, created } = joins

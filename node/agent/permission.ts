@@ -15,6 +15,7 @@ import { CEILING_ADVICE } from "./refusals.ts";
 
 export interface PublishRequest {
   readonly plan: Plan;
+  readonly document: string;
   readonly planHash: string;
   /** Requests with the same idempotency key refer to the same run. */
   readonly key: string | null;

@@ -1,16 +1,22 @@
 // Finds the run that a publication joins: an active one of its plan, or the survivor of two published at once.
 
+import { isJoinKey } from "../common/join-key.ts";
 import type { RunRecord } from "../core/records.ts";
 import type { Runs } from "../core/runs/runs.ts";
+import { isSameDocument } from "../engine/recording/unsent.ts";
 import type { PublishRequest } from "./permission.ts";
 
-/** Returns the active run of the same signed plan. The core would not find it, because each permit gives a run another id. */
+/**
+ * Returns the active run of the same plan where the core would not find it: each permit gives a run another id, and
+ * another shell may give the plan another hash.
+ */
 export function runToJoin(
   active: readonly RunRecord[],
-  { plan, planHash, key, permit }: PublishRequest,
+  { plan, document, planHash, key, permit }: PublishRequest,
 ): RunRecord | undefined {
-  const mayJoin = key === null && permit !== null && plan.start.queue !== true;
-  return mayJoin ? active.find(({ spec }) => spec.planHash === planHash) : undefined;
+  if (plan.start.queue === true || (key !== null && (permit !== null || !isJoinKey(key)))) return undefined;
+  const isFoundByCore = permit === null && active.some(({ spec }) => spec.planHash === planHash);
+  return isFoundByCore ? undefined : active.find(({ spec }) => isSameDocument(spec.document, document));
 }
 
 /**

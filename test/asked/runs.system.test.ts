@@ -9,7 +9,7 @@ import { describe, it } from "node:test";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { MAX_ACTIVE_RUNS } from "../../node/core/limits.ts";
 import { AgentProcesses } from "../support/agents.ts";
-import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { loadswarm, loadswarmWith, temporaryFolder } from "../support/cli.ts";
 import { until } from "../support/until.ts";
 
 const ONCE = { executor: "shared-iterations", vus: 1, iterations: 1 };
@@ -54,7 +54,7 @@ async function swarm(t, flags = []) {
     folders
       .flatMap(([, folder]) => readdirSync(folder, { recursive: true }))
       .filter((name) => /checkpoints.+json$/.test(name));
-  return { paths, agents, start, fileOf, call, queue, cli, checkpoints, release: released.resolve };
+  return { target, paths, agents, start, fileOf, call, queue, cli, checkpoints, release: released.resolve };
 }
 
 describe("a request for a run", { concurrency: 2 }, () => {
@@ -93,6 +93,30 @@ describe("a request for a run", { concurrency: 2 }, () => {
       runs.map((run) => runs.indexOf(run)),
       [0, 0, 2, 3],
     );
+  });
+
+  it("finds the run of its plan or its key from a shell with other variables", async (t) => {
+    const { target, agents } = await swarm(t, ["--allow-scripts"]);
+    const file = join(temporaryFolder(), "script.js");
+    writeFileSync(
+      file,
+      `import http from "k6/http"; export default () => http.get("${target}/held", { tags: __ENV[String(__ITER)] });`,
+    );
+    const publish = async (name, ...flags) => {
+      const { code, stdout, stderr } = await loadswarmWith(
+        { [name]: "1" },
+        "publish",
+        file,
+        "--detach",
+        "--to",
+        agents[0].apiUrl,
+        ...flags,
+      );
+      assert.equal(code, 0, stderr);
+      return stdout;
+    };
+    assert.equal(await publish("OF_ANA"), await publish("OF_BEN"));
+    assert.equal(await publish("OF_ANA", "--key", "ours"), await publish("OF_BEN", "--key", "ours"));
   });
 
   for (const signal of ["SIGTERM", "SIGKILL"])

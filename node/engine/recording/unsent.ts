@@ -20,6 +20,12 @@ export function isUnsent(list: string, name: string, reader: Reader): boolean {
   return list !== "" && list.includes((reader === "test" ? "" : OF_ADDRESS) + hashOfName(name));
 }
 
+/** Returns whether two plans are the same, but for the variables that their shells have besides. */
+export function isSameDocument(a: string, b: string): boolean {
+  const list = new RegExp(`(?<="${UNSENT}":")[^"]*`);
+  return a.replace(list, "") === b.replace(list, "");
+}
+
 export function unsentReason(name: string): string {
   return `the test read the variable ${name}, which the shell that started it has but the agents lack; add --include-env ${name}`;
 }
