@@ -85,6 +85,13 @@ describe("a plan", { concurrency: 3 }, () => {
     assert.deepEqual(cookies, [undefined, undefined, "a=1"]);
   });
 
+  it("sends a step's own cookie in place of the one of that name in the jar", async (t) => {
+    const { log, target } = await shop(t);
+    const own = ["sid=mine", "theme=dark"].map((cookie) => ({ get: "/", headers: { Cookie: cookie } }));
+    await run(planOf(target, { iterations: 1, flow: [{ get: "/login" }, ...own] }));
+    assert.deepEqual(log, ["/login", "/ sid=mine", "/ theme=dark; sid=1"]);
+  });
+
   it("says how to send no cookies if the target refuses them, and then sends none", async (t) => {
     const { log, target } = await shop(t);
     const flow = gets("/login", "/api");

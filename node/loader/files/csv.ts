@@ -5,10 +5,12 @@ import type { DataTable } from "../../plan/types.ts";
 import { fieldNames, findHeader } from "./csv-header.ts";
 import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";
 import { CsvScanner } from "./csv-scanner.ts";
-import { endsWithTotals, firstRowOfUnits } from "./other-rows.ts";
+import { firstRowOfUnits, isRowOfTotals } from "./other-rows.ts";
 import { type ReadTable, unpacked } from "./read-table.ts";
 
-const NO_DATA = "which would be sent like the others; delete it, or if it is data, move it between other rows";
+/** Totals are looked for in this many rows at the end, because a footer may follow them. */
+const LAST_ROWS = 3;
+const NO_DATA = "which would be sent like the others; delete it, or if it is data, move it to the middle";
 
 export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
@@ -32,10 +34,11 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   scanner.next();
   const fields = fieldNames(scanner.spans.slice(0, shape.width).map((span) => scanner.valueOf(span)));
   const writer = new TableWriter();
-  let [firstLine, lastLine] = [0, 0];
+  let firstLine = 0;
+  const lastLines: number[] = [];
   while (scanner.next()) {
-    lastLine = scanner.line;
-    firstLine ||= lastLine;
+    firstLine ||= scanner.line;
+    lastLines[writer.rowCount % LAST_ROWS] = scanner.line;
     for (let i = 0; i < shape.width; i++) {
       const span = scanner.spans[i]!;
       if (span.hasEscapes) writer.addText(scanner.valueOf(span));
@@ -48,7 +51,9 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   const rows = { table: new PackedTable(bytes.buffer), rowCount, width: shape.width };
   const units = firstRowOfUnits(rows);
   if (units === "certain") return { ok: false, line: firstLine, message: `is a row of units, ${NO_DATA}` };
-  if (endsWithTotals(rows)) return { ok: false, line: lastLine, message: `is a row of totals, ${NO_DATA}` };
+  for (let row = Math.max(0, rowCount - LAST_ROWS); row < rowCount; row++)
+    if (isRowOfTotals(rows, row))
+      return { ok: false, line: lastLines[row % LAST_ROWS]!, message: `is a row of totals, ${NO_DATA}` };
   return { ok: true, fields, rowCount, bytes, isText: true, unitsLine: units === null ? undefined : firstLine };
 }
 

@@ -9,9 +9,12 @@ const NUMBER = /^[+-]?[$€£¥]?\s?[.,]?\d[\d.,'\s]*(e[+-]?\d+)?\s?[$€£¥%]?
 /** A column with fewer numbers than this is not taken for one of numbers. */
 const MIN_NUMBERS = 2;
 const UNIT =
-  /^(?:[[(].{1,20}[)\]]|(?:in )?(?:[%$€£¥]|°[CF]|[mkcµn]?[gmslWV]|[kKMGT]i?B|h|min|sec|days?|years?|pcs|lbs?|oz|ft|EUR|USD|GBP|CHF|JPY)(?:\/\w{1,3})?)$/;
-const TOTAL =
-  /^(?:(?:grand |sub-?)?totals?|sum|average|mean|count|summe|gesamt\w*|mittelwert|totale|totaal|somme|suma|合计|合計|итого)\s?:?$/i;
+  /^(?:[[(]\D{1,20}[)\]]|(?:in )?(?:[%$€£¥]|°[CF]|[mkcµn]?[gmslWV]|[kKMGT]i?B|h|min|sec|days?|years?|pcs|lbs?|oz|ft|EUR|USD|GBP|CHF|JPY)(?:\/\w{1,3})?)$/;
+/** The group has what follows the word, as in "Total amount". */
+const LABEL =
+  /^(?:(?:grand |sub-?)?totals?|sum|average|mean|count|summe|gesamt\w*|mittelwert|totale|totaal|somme|suma|合计|合計|итого)\s?:?(?: (.*))?$/i;
+/** A spreadsheet may have a dash for an empty cell. */
+const isEmpty = (cell: string): boolean => cell === "" || cell === "-";
 
 export interface Rows {
   readonly table: PackedTable;
@@ -19,26 +22,27 @@ export interface Rows {
   readonly width: number;
 }
 
-/** Returns "likely" if the first row alone has text in columns of numbers, and "certain" if that text is units too. */
+/** Returns "likely" if the first row alone has text in columns of numbers, and "certain" if two signs say that it is units. */
 export function firstRowOfUnits(rows: Rows): "certain" | "likely" | null {
   const cells = cellsOf(rows, 0);
   if (cells.some((cell) => NUMBER.test(cell))) return null;
-  const odd = cells.filter((cell, column) => cell !== "" && hasOnlyNumbers(rows, column));
+  const odd = cells.filter((cell, column) => !isEmpty(cell) && hasOnlyNumbers(rows, column));
   if (odd.length === 0) return null;
-  const isAloneEmpty = cells.some((cell, column) => cell === "" && isFilled(rows, column, 1, rows.rowCount));
-  return odd.every((cell) => UNIT.test(cell)) || (isAloneEmpty && odd.length > 1) ? "certain" : "likely";
+  const hasGap = cells.some((cell, column) => isEmpty(cell) && isFilled(rows, column, 1, rows.rowCount));
+  const signs = [hasGap, odd.length > 1, odd.every((cell) => UNIT.test(cell))];
+  return signs.filter(Boolean).length >= 2 ? "certain" : "likely";
 }
 
-/** A row of totals has numbers and at least two of these: a label, a gap in a column that has no other, and a sum. */
-export function endsWithTotals(rows: Rows): boolean {
-  const last = rows.rowCount - 1;
-  const cells = cellsOf(rows, last);
-  const texts = cells.filter((cell) => cell !== "" && !NUMBER.test(cell));
-  const hasLabel = texts.length > 0 && texts.every((text) => TOTAL.test(text));
-  if (last < MIN_NUMBERS || (texts.length > 0 && !hasLabel) || !cells.some((cell) => NUMBER.test(cell))) return false;
-  const hasGap = cells.some((cell, column) => cell === "" && isFilled(rows, column, 0, last));
-  if (hasLabel === hasGap) return hasLabel;
-  return cells.some((cell, column) => NUMBER.test(cell) && isSum(rows, column, cell));
+/** A row of totals has a sum and a label or an empty first cell. Without a sum, it has a plain label, a number and a gap. */
+export function isRowOfTotals(rows: Rows, row: number): boolean {
+  if (row < MIN_NUMBERS) return false;
+  const cells = cellsOf(rows, row);
+  const labels = cells.map((cell) => LABEL.exec(cell)).filter((match) => match !== null);
+  const isGap = (cell: string, column: number): boolean => isEmpty(cell) && isFilled(rows, column, 0, row);
+  const hasNumber = cells.some((cell) => NUMBER.test(cell));
+  if (labels.some(([, rest]) => rest === undefined) && hasNumber && cells.some(isGap)) return true;
+  const isUnnamed = cells.every((cell) => isEmpty(cell) || NUMBER.test(cell)) && isGap(cells[0]!, 0);
+  return (labels.length > 0 || isUnnamed) && cells.some((cell, column) => isSum(rows, row, column, cell));
 }
 
 function cellsOf({ table, width }: Rows, row: number): string[] {
@@ -63,10 +67,11 @@ function hasOnlyNumbers(rows: Rows, column: number): boolean {
 }
 
 /** The decimal mark may be a point or a comma. */
-function isSum(rows: Rows, column: number, total: string): boolean {
+function isSum(rows: Rows, row: number, column: number, total: string): boolean {
+  if (!/^\W?\s?-?\d/.test(total)) return false;
   return [/[^\d.-]/g, /[^\d,-]/g].some((others) => {
     const read = (cell: string): number => Number(cell.replace(others, "").replace(",", "."));
-    const sum = valuesOf(rows, column, 0, rows.rowCount - 1).reduce((rest, cell) => rest + read(cell), 0);
+    const sum = valuesOf(rows, column, 0, row).reduce((rest, cell) => rest + read(cell), 0);
     return sum !== 0 && Math.abs(sum - read(total)) < 0.011;
   });
 }

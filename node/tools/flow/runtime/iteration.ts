@@ -28,7 +28,7 @@ export interface VuState {
 const NOT_TRIED: Failure = {
   kind: "iteration_failed",
   step: "vuSetup",
-  reason: "not tried this time, because it has failed for every VU",
+  reason: "not tried this time, because it keeps failing",
 };
 
 /**

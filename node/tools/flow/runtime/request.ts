@@ -67,6 +67,8 @@ export class CompiledRequest {
   readonly #network: Network | undefined;
   readonly #identityOf: RequestContext["identityOf"];
   readonly #isHttp: boolean;
+  /** True if the step has a `cookie` header, and its scenario has not asked for the jar's cookies to follow all of that. */
+  readonly #hasOwnCookies: boolean;
   readonly #finish: Finish<Variables> | null;
   /** The request's templates that are not constant. */
   readonly #needs: Template[] = [];
@@ -93,6 +95,7 @@ export class CompiledRequest {
     this.#constantSettings = this.#needs.length === 0 ? this.#settings(NO_VARIABLES) : null;
     this.#destination = row.hasHttpUrl ? compileUrl(step, compile, context) : always({ origin: step.url, path: "" });
     const { body, bodyFormat = "text", headers } = step;
+    this.#hasOwnCookies = scenario.http?.cookies === undefined && Object.keys(headers).some(isCookieHeader);
     const payload = payloadOf(step, { files, template: compile });
     const contentType = payload?.contentType;
     this.#headers = compileHeaders(
@@ -138,7 +141,7 @@ export class CompiledRequest {
       keepHeaders: this.evaluation.needsHeaders,
       step: this,
       http: settings.http,
-      cookies,
+      cookies: cookies && this.#hasOwnCookies ? besideOwn(cookies, headers) : cookies,
       network: this.#identityOf === undefined ? this.#network : this.#identityOf(variables),
       rpc: settings.rpc,
       expectedCodes: settings.expectedCodes,
@@ -155,6 +158,19 @@ export class CompiledRequest {
       reason: `not sent: ${source === undefined ? "an expression" : `{{ ${source} }}`} has no value`,
     };
   }
+}
+
+const isCookieHeader = (name: string): boolean => name.toLowerCase() === "cookie";
+
+/** Returns the jar without the cookies that `headers` has too. A target might take its own, and so serve another user. */
+function besideOwn(jar: Cookies, headers: readonly string[]): Cookies {
+  const nameOf = (pair: string): string => pair.split("=", 1)[0]!.trim();
+  const own = headers[headers.findIndex((name, i) => i % 2 === 0 && isCookieHeader(name)) + 1]!.split(";").map(nameOf);
+  const isOther = (pair: string): boolean => !own.includes(nameOf(pair));
+  return {
+    headerFor: (url) => jar.headerFor(url)?.split("; ").filter(isOther).join("; ") || null,
+    store: (url, values) => jar.store(url, values),
+  };
 }
 
 function evaluationOf(step: RequestStep, scope: Scope, usual: Expectation): Evaluation {

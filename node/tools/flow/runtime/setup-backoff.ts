@@ -1,13 +1,13 @@
 // Spaces out the attempts at a `vuSetup` that fails. It is usually a login, and a target locks an account after a few.
 //
 // A VU whose setup has failed waits before it tries again. That is not enough with an arrival rate, where each arrival
-// takes another VU while that one waits. So if the setup fails for all VUs, these get one attempt between them for each
-// delay, and the other iterations fail without a request.
+// takes another VU while that one waits. So if the setup keeps failing, the VUs that still need it get one attempt between them
+// for each delay, and the other iterations fail without a request.
 
 const FIRST_DELAY_MS = 1000;
 /** A longer delay would hold up the end of a run, and the load after the target has recovered. */
 const MAX_DELAY_MS = 10_000;
-/** The setup counts as failing for all VUs after this many failures in a row, while no VU has completed it. */
+/** The setup keeps failing if it has failed this many times in a row, for any VUs. */
 const MAX_FAILURES = 3;
 
 /** The delays are spread, so that VUs that failed together do not try together. */
@@ -19,12 +19,11 @@ export function delayMsAfter(failures: number): number {
 export class SharedAttempts {
   #failures = 0;
   #attempts = 0;
-  #hasPassed = false;
   #nextAtMs = 0;
 
   /** Returns whether a VU may begin its setup, and if so, counts that. */
   take(nowMs: number): boolean {
-    if (this.#hasPassed || this.#failures < MAX_FAILURES) return true;
+    if (this.#failures < MAX_FAILURES) return true;
     if (nowMs < this.#nextAtMs) return false;
     this.#nextAtMs = nowMs + delayMsAfter(++this.#attempts);
     return true;
@@ -35,6 +34,6 @@ export class SharedAttempts {
   }
 
   pass(): void {
-    this.#hasPassed = true;
+    this.#failures = this.#attempts = 0;
   }
 }
