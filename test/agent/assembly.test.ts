@@ -123,9 +123,9 @@ it("the run of another plan is not returned for a key that was used again", asyn
 });
 
 it("a command joins a simultaneous run of its plan, unless the user has chosen the key", async (t) => {
-  const { agent, machine } = await setUp(t, ({ kind, plan, planHash }) =>
+  const { agent, machine } = await setUp(t, ({ kind, plan, planHash, document }) =>
     kind === "publish"
-      ? { kind: "published", run: { spec: { id: "own", plan, planHash } }, created: true }
+      ? { kind: "published", run: { spec: { id: "own", plan, planHash, document } }, created: true }
       : gathered("scheduled"),
   );
   machine.runs.preferredTo = () => RUN;

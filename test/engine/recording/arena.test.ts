@@ -37,8 +37,8 @@ test("the reader sees every count of the writer in the right field", () => {
   writer.phases(1, null, 7, -1);
   const totals = reader.totals();
   const [first, second] = totals.scenarios;
-  assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0, 0, 0]]);
-  assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0, 0, 0]]);
+  assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0, 0, 0, 0]]);
+  assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0, 0, 0, 0]]);
   assert.deepEqual([second!.completed, second!.interrupted], [1, 1]);
   assert.deepEqual([second!.pacing.sum, second!.iterationDuration.sum], [2, 20]);
   assert.deepEqual(

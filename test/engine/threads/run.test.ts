@@ -26,7 +26,13 @@ function setUp(executor, more = {}, ofScenario = {}) {
   const lease = { ...UNBOUNDED };
   const open = new Set();
   const ranges = new RunRanges(plan, 1);
-  const thread = { nowMs: 0, lease, resources: { isAborted: false }, holds: null, table: ranges.tables[0] };
+  const thread = {
+    nowMs: 0,
+    lease,
+    resources: { isAborted: false, secrets: {} },
+    holds: null,
+    table: ranges.tables[0],
+  };
   const iterationOf = (_k, vu, _row, ended) => ({
     vu,
     begin() {

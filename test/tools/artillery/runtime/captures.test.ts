@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { Credentials } from "../../../../node/engine/recording/credentials.ts";
 import { jsonPathText } from "../../../../node/plan/syntax/json-path.ts";
 import { applyCaptures } from "../../../../node/tools/artillery/runtime/captures.ts";
 import { damaged, documentOf, pathInto } from "../../../support/json-documents.ts";
@@ -12,7 +13,8 @@ const PADDING = Buffer.alloc(300, " ");
 
 function captured(step, body) {
   const context = { vars: { key: "a" }, funcs: {} };
-  return { missed: applyCaptures(step, body, {}, { context }), vars: context.vars };
+  const scope = { context: { arena: { series: { credentials: new Credentials() } } } };
+  return { missed: applyCaptures(step, body, {}, { context, scope }), vars: context.vars };
 }
 
 it("a scan captures what a parse does", () =>
