@@ -67,14 +67,14 @@ describe("publishing", () => {
   });
 
   it("the response carries the plan's warnings, at their lines also in a long text", async () => {
-    const yaml = `name: warned\ntarget: ${target.url}\nstart: { minAgents: 2 }\nscenarios:\n  a:\n    executor: constant-vus\n    vus: 1\n    duration: 3\n    flow: [{ get: / }]\n`;
+    const yaml = `name: warned\ntarget: ${target.url}\nstart: { minAgents: 2 }\nscenarios:\n  a:\n    executor: constant-vus\n    vus: 1\n    duration: 3s\n    flow: [{ get: /$TOKEN }]\n`;
     for (const text of [yaml, `${yaml}# ${"-".repeat(20_000)}\n`]) {
       const { warnings } = (await publish(text)).json;
       assert.deepEqual(
         warnings.map(({ line }) => line),
-        [8],
+        [9],
       );
-      assert.match(warnings[0].message, /3s/);
+      assert.match(warnings[0].message, /TOKEN/);
     }
   });
 

@@ -1,4 +1,5 @@
 // Tests which variables of a processor's module are named as used up.
+// Process: its own, because it calls esbuild outside a build, and the idle timer of another test would stop that.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
