@@ -6,7 +6,7 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import type { Mailbox } from "../mailbox/mailbox.ts";
 import type { Measured } from "../recording/report.ts";
-import { unsentReason } from "../recording/unsent.ts";
+import { listedReason, unsentReason } from "../recording/unsent.ts";
 import { type LogLine, type PhaseResult, type RunInputs } from "../resources.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { cleanerOf, RunLog } from "../threads/log.ts";
@@ -181,6 +181,7 @@ export class ChildRun implements RunControl {
       else if (message.kind === "quit") this.#quit();
       else if (message.kind === "abort") this.#abort(message.reason);
       else if (message.kind === "unsent") this.#abort(unsentReason(message.name));
+      else if (message.kind === "listed") this.#abort(listedReason(message.names));
       else if (message.kind === "phaseEnded") this.#phase?.take(message);
       else if (message.kind === "post") this.#mailbox?.post({ process: index, data: message.data }, message.isUrgent);
       else if (message.kind === "share")

@@ -81,6 +81,8 @@ export type FromChild =
   | { readonly kind: "abort"; readonly reason: string }
   /** The test has read a variable that stayed with its user (recording/unsent.ts). The code that read it waits. */
   | { readonly kind: "unsent"; readonly name: string }
+  /** The test has copied or listed the variables, and these addresses stayed with its user. The code waits too. */
+  | { readonly kind: "listed"; readonly names: readonly string[] }
   | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
   | AboutNumbers
   | ChildBatch;

@@ -95,8 +95,12 @@ export class Misses {
 
 const targets = new WeakMap<object, object>();
 
-/** Returns a proxy for `env` that calls `note` with each name that is looked up but not set. */
-export function watchUnset<Env extends object>(env: Env, note: (name: string) => void): Env {
+/** Returns a proxy for `env` that calls `note` with each name that is looked up but not set, and `onListing` for a copy. */
+export function watchUnset<Env extends object>(
+  env: Env,
+  note: (name: string) => void,
+  onListing?: (() => void) | null,
+): Env {
   const watched = (name: string | symbol): string | symbol => {
     // Ignore `toJSON`, which JSON.stringify looks up on every object.
     if (typeof name === "string" && !(name in env) && name !== "toJSON") note(name);
@@ -106,6 +110,10 @@ export function watchUnset<Env extends object>(env: Env, note: (name: string) =>
     get: (target, name) => Reflect.get(target, watched(name)),
     has: (target, name) => Reflect.has(target, watched(name)),
     getOwnPropertyDescriptor: (target, name) => Reflect.getOwnPropertyDescriptor(target, watched(name)),
+    ownKeys(target) {
+      onListing?.();
+      return Reflect.ownKeys(target);
+    },
     // Without this trap, an assignment would call `getOwnPropertyDescriptor` and so count as a read.
     set: (target, name, value) => Reflect.set(target, name, value),
   });

@@ -1,16 +1,21 @@
 // Lets an agent stop a test at the moment that it reads a variable which its user has and has not sent. The command would learn
 // of the miss only a second later, when the test has already sent load to its fallback.
 //
-// The plan has short hashes of those names, and no value. variables.py and Uses.java read the same list.
+// A copy or a listing of the variables hides which of them the test reads. It stops the test if an address has stayed behind.
+//
+// The plan has short hashes of the names, and no value. Only the names of the user's addresses are in it as they are, because
+// an agent must tell which to send. variables.py and Uses.java read the same list.
 
 import { hash } from "node:crypto";
 import type { RunResources } from "../resources.ts";
 import type { Misses, Reader } from "./misses.ts";
 
-/** This entry of a plan's variables holds the hashes, with spaces between them. */
+/** This entry of a plan's variables holds the list, with spaces between its items. */
 export const UNSENT = "LOADSWARM_UNSENT";
 /** This precedes the hash of a variable that holds an address. Only those matter if a library reads them. */
 export const OF_ADDRESS = "@";
+/** This precedes the name of a variable that holds an address which the user may have set for the test. */
+export const OF_USERS_ADDRESS = "*";
 /** A thread hashes further names at each read. */
 const MAX_REMEMBERED = 1000;
 
@@ -30,6 +35,11 @@ export function unsentReason(name: string): string {
   return `the test read the variable ${name}, which the shell that started it has but the agents lack; add --include-env ${name}`;
 }
 
+export function listedReason(names: readonly string[]): string {
+  const flags = names.map((name) => `--include-env ${name}`).join(" ");
+  return `the test copies or lists the variables, so it may take an address from ${names.join(" or ")}, which the agents lack; add ${flags}, or unset what the test does not need`;
+}
+
 export type OnMiss = (name: string, reader: Reader) => void;
 
 /** Returns the function that a script's thread calls for each variable that is read in vain. It throws if the user has that one. */
@@ -46,5 +56,20 @@ export function missWatcher(list: string, misses: Misses, { abort }: Pick<RunRes
     }
     if (harmless.size < MAX_REMEMBERED && !isUnsent(list, name, "test")) harmless.add(name);
     misses.noteVariable(name, reader);
+  };
+}
+
+/** Returns the function that stops a test whose own code copies or lists the variables, or null if that does no harm. */
+export function listingWatcher(
+  list: string,
+  misses: Misses,
+  { abort }: Pick<RunResources, "abort">,
+): (() => never) | null {
+  const names = list.split(" ").flatMap((item) => (item.startsWith(OF_USERS_ADDRESS) ? item.slice(1) : []));
+  if (names.length === 0) return null;
+  return () => {
+    for (const name of names) misses.noteVariable(name);
+    abort(listedReason(names), true);
+    throw new Error(listedReason(names));
   };
 }

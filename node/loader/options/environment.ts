@@ -2,8 +2,9 @@
 
 import { usageError } from "../../common/errors.ts";
 import { VARIABLE_NAME } from "../../engine/recording/misses.ts";
-import { hashOfName, OF_ADDRESS, UNSENT } from "../../engine/recording/unsent.ts";
+import { hashOfName, OF_ADDRESS, OF_USERS_ADDRESS, UNSENT } from "../../engine/recording/unsent.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import { holdsAddress, isUsersAddress } from "./addresses.ts";
 import type { Place } from "./spec.ts";
 
 export type Variables = Readonly<Record<string, string>>;
@@ -102,30 +103,32 @@ const OF_THE_MACHINE = new RegExp(
 
 export const describesMachine = (name: string): boolean => OF_THE_MACHINE.test(name) || OF_ONE_MACHINE.test(name);
 
+/** The variables of a shell may fill this much of a plan. The rest is left for the test. */
+const MAX_SHELL_BYTES = LIMITS.textBytes / 2;
+
 /**
  * Returns the names of all variables if the test stays on this machine, where it gets them as under its own tool. Returns none
  * if the console would show them, or if a plan cannot hold them beside `others` further ones.
  */
 export function allIfLocal(system: Variables, { agents, to, ui }: Place, others = 0): string[] {
+  if (agents === undefined || to || ui) return [];
   const names = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
-  return agents !== undefined && !to && !ui && names.length + others <= LIMITS.variables ? names : [];
+  const fits =
+    names.length + others <= LIMITS.variables && Buffer.byteLength(JSON.stringify(system)) <= MAX_SHELL_BYTES;
+  return fits ? names : [];
 }
-
-const NAME_OF_ADDRESS = /(?:^|[_.-])(?:HOST(?:NAME)?|ENDPOINT|UR[LI]|ADDR(?:ESS)?|SERVERS?|BROKERS?|DOMAIN)$/i;
-/** Libraries read these to describe the machine or to reach the network, which is an agent's own affair. */
-const OF_THE_SURROUNDINGS = /^KUBERNETES_|_proxy$/i;
 
 /** Adds to the variables that a plan sends the list by which agents know those that stay behind. */
 export function withUnsent<Sent extends object>(sent: Sent, system: Variables, { agents, to }: Place): Sent {
   if (agents === undefined && !to) return sent;
-  const hashes = Object.entries(system)
-    .filter(([name]) => !Object.hasOwn(sent, name) && VARIABLE_NAME.test(name) && !describesMachine(name))
-    .map(([name, value]) => {
-      const isAddress =
-        (NAME_OF_ADDRESS.test(name) || /^\w[\w+:]*:\/\//.test(value)) && !OF_THE_SURROUNDINGS.test(name);
-      return (isAddress ? OF_ADDRESS : "") + hashOfName(name);
-    });
-  return hashes.length === 0 ? sent : { ...sent, [UNSENT]: hashes.sort().join(" ") };
+  const names = Object.keys(system).filter(
+    (name) => !Object.hasOwn(sent, name) && VARIABLE_NAME.test(name) && !describesMachine(name),
+  );
+  const list = [
+    ...names.map((name) => (holdsAddress(name, system[name]!) ? OF_ADDRESS : "") + hashOfName(name)),
+    ...names.filter((name) => isUsersAddress(name, system)).map((name) => OF_USERS_ADDRESS + name),
+  ];
+  return list.length === 0 ? sent : { ...sent, [UNSENT]: list.sort().join(" ") };
 }
 
 /** Returns the names of --include-env. @throws LoadswarmError USAGE if the shell lacks one, or it may not be sent */

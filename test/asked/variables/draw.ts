@@ -26,6 +26,8 @@ const javaScriptWays = (env) => ({
   "hidden odd name": ({ odd }) => `${env}[[..."${reversed(odd)}"].reverse().join("")]`,
   "hidden and caught": ({ name }) =>
     `(() => { try { return ${env}[[..."${reversed(name)}"].reverse().join("")]; } catch {} })()`,
+  "hidden in a copy": ({ name }) => `({ ...${env} })[[..."${reversed(name)}"].reverse().join("")]`,
+  "hidden in a listing": ({ stem }) => `Object.entries(${env}).find(([key]) => /^${stem}.url$/i.test(key))?.[1]`,
 });
 
 const WAYS = {
@@ -40,11 +42,16 @@ const WAYS = {
     hidden: ({ name }) => `os.environ.get("${reversed(name)}"[::-1])`,
     "hidden odd name": ({ odd }) => `os.environ.get("${reversed(odd)}"[::-1])`,
     "hidden and caught": ({ name }) => `attempt(lambda: os.environ["${reversed(name)}"[::-1]])`,
+    "hidden in a copy": ({ name }) => `dict(os.environ).get("${reversed(name)}"[::-1])`,
+    "hidden in a listing": ({ name }) =>
+      `next((url for key, url in os.environ.copy().items() if key[::-1] == "${reversed(name)}"), None)`,
   },
   jmeter: {
     member: ({ name }) => `System.getenv("${name}")`,
     "odd name": ({ odd }) => `System.getenv("${odd}")`,
     hidden: ({ name }) => `System.getenv(new StringBuilder("${reversed(name)}").reverse().toString())`,
+    "hidden in a copy": ({ name }) =>
+      `new HashMap(System.getenv()).get(new StringBuilder("${reversed(name)}").reverse().toString())`,
   },
 };
 
@@ -153,7 +160,13 @@ function drawJmeter(seed) {
   const way = ways[turn % ways.length];
   const isOnSwarm = Math.floor(turn / ways.length) % 2 === 0;
   const run = { seed, kind: "jmeter", way, isConfigured: way in CONFIGURATIONS.jmeter, isOnSwarm, isSet: true };
-  return { ...run, owner: "ofAgents", isEarly: false, mayStop: isOnSwarm && way === "hidden", mayRefuse: false };
+  return {
+    ...run,
+    owner: "ofAgents",
+    isEarly: false,
+    mayStop: isOnSwarm && way.startsWith("hidden"),
+    mayRefuse: false,
+  };
 }
 
 export function draw(seed) {
@@ -168,7 +181,8 @@ export function draw(seed) {
   const isOwn = isSet && !(isConfigured && kind === "locust" && way !== "a file of settings");
   const owner = isOwn || kind !== "locust" ? random.pick(Object.keys(STEMS)) : "ofUser";
   const isEarly = !isConfigured && random.next() < 0.25;
-  const mayStop = isOnSwarm && isSet && !isEarly && way.startsWith("hidden");
+  // The command sees a read while the test loads, unless it is one of a copy.
+  const mayStop = isOnSwarm && isSet && way.startsWith(isEarly ? "hidden in" : "hidden");
   // `run` leaves k6's own configuration to `loadswarm k6 run`.
   const mayRefuse = kind === "k6" && isConfigured && way !== "K6_ITERATIONS";
   return { seed, kind, way, isConfigured, isOnSwarm, isSet, owner, isEarly, mayStop, mayRefuse };

@@ -11,7 +11,7 @@ describe("the user's settings decide where the load goes", { concurrency: 4 }, (
   before(() => bench.start());
   after(() => bench.end());
 
-  for (const seed of seedsOf("4-5,16,34,60", "1-200")) {
+  for (const seed of seedsOf("4-5,16,34,60,157", "1-200")) {
     const run = draw(seed);
     it(described(run), { skip: skipOf(run.kind) }, async () => {
       const reference = await bench.withTool(run);
@@ -19,7 +19,8 @@ describe("the user's settings decide where the load goes", { concurrency: 4 }, (
       let ours = await bench.withLoadswarm(run);
       const hasSent = Object.keys(ours.counts).length > 0;
       if (run.mayStop && !hasSent) {
-        assert.equal(ours.code, 111, ours.text);
+        // A Python that is stopped while it loads the test has reported nothing, so the run only counts as aborted.
+        assert.equal(ours.code, run.kind === "locust" && run.isEarly ? 107 : 111, ours.text);
         assert.ok(ours.text.includes(`--include-env ${ours.name}`), ours.text);
         ours = await bench.withLoadswarm(run, { more: ["--include-env", ours.name] });
       } else if (run.mayRefuse && !hasSent) {

@@ -45,9 +45,9 @@ const USE = "const use = console.debug;";
 const YAML = `config: { target: "http://127.0.0.1:9", processor: ./p.js, phases: [{ duration: 1, arrivalCount: 1 }] }
 scenarios: [{ flow: [{ function: run }] }]`;
 
-async function sentWith(name, files, options = {}, origin = "user") {
+async function sentWith(name, files, options = {}, origin = "user", env = SHELL) {
   const file = join(dirname(scriptFile("", { ...FILES, ...files })), name);
-  const loaded = await load(file, options, { env: SHELL, origin });
+  const loaded = await load(file, options, { env, origin });
   assert.ok(loaded.ok, JSON.stringify(loaded.diagnostics));
   const { script, locust } = JSON.parse(loaded.document);
   const { LOADSWARM_REPLACEABLE: _, ...sent } = (script ?? locust).env ?? {};
@@ -126,3 +126,15 @@ class Visitor(User):\n    @task\n    def visit(self):\n        ${code}\n`;
       );
     });
 });
+
+it(
+  "a locustfile gets an address whose name it joins of words, and no credential",
+  { skip: LOCUST_2.skip },
+  async () => {
+    const source = `import os\nfrom locust import User, task\nclass Visitor(User):\n    @task\n    def visit(self):
+        for parts in [("auth", "host"), ("keycloak", "url"), ("api", "key")]: os.getenv("_".join(parts).swapcase())\n`;
+    const addresses = { AUTH_HOST: "auth", KEYCLOAK_URL: "http://keycloak" };
+    const [files, shell] = [{ "locustfile.py": source }, { ...SHELL, ...addresses, API_KEY: "s" }];
+    assert.deepEqual(await sentWith("locustfile.py", files, { python: LOCUST_2.python }, "user", shell), addresses);
+  },
+);

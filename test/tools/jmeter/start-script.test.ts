@@ -24,3 +24,9 @@ it("setenv.sh and Homebrew's wrapper apply, and a broken setenv.sh is named", (t
   writeFileSync(join(home, "bin/setenv.sh"), "exit 1");
   assert.throws(() => startVariables(home, {}), /setenv\.sh has failed/);
 });
+
+it("the user's properties follow the agent's, and the agent's heap follows the user's", () => {
+  const flags = jvmFlags({ HEAP: "-Xmx2g", JVM_ARGS: "-Dport=1" }, ["-Dport=2", "-Xmx8g"]);
+  const lastOf = (start) => flags.findLast((flag) => flag.startsWith(start));
+  assert.deepEqual([lastOf("-Dport="), lastOf("-Xmx")], ["-Dport=2", "-Xmx2g"]);
+});

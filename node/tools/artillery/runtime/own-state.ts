@@ -9,24 +9,33 @@ const MAX_COUNTER = 1e9;
 
 export class OwnState {
   readonly #getters = new Map<string, () => unknown>();
-  /** What was left of each variable before the first user. A variable leaves this map when it has been named. */
-  #before: Map<string, Map<string, number>> | null = null;
+  /** The lists and counters of each variable at the previous look. A list may be filled only by the first user. */
+  readonly #previous = new Map<string, Map<string, number>>();
+  readonly #unnamed: string[] = [];
 
   /** The compiled modules call this with their top-level variables. */
   readonly watch = (file: string, getters: Readonly<Record<string, () => unknown>>): void => {
     for (const [name, get] of Object.entries(getters)) this.#getters.set(`${name} (${file})`, get);
   };
 
-  begin(): void {
-    this.#before ??= new Map(this.#getters.entries().map(([name, get]) => [name, new Map(restsOf(get()))]));
+  /** Compares the variables with the previous look. One that has been used is not watched any longer. */
+  look(): void {
+    for (const [name, get] of this.#getters) {
+      const [before, now] = [this.#previous.get(name), [...amountsOf(get())]];
+      this.#previous.set(name, new Map(now.map(({ path, amount }) => [path, amount])));
+      const isUsed = now.some(({ path, amount, isCounter }) => {
+        const earlier = before?.get(path) ?? amount;
+        return isCounter ? amount !== earlier : amount < earlier;
+      });
+      if (!isUsed) continue;
+      this.#unnamed.push(name);
+      this.#getters.delete(name);
+    }
   }
 
-  /** Returns a warning about the variables that have been used since `begin`, and that no earlier call has named. */
+  /** Returns a warning about the variables that the looks have found in use, and that no earlier call has named. */
   warning(): string | null {
-    const used = [...(this.#before ?? [])]
-      .filter(([name, rests]) => restsOf(this.#getters.get(name)!()).some(([path, rest]) => rest < rests.get(path)!))
-      .map(([name]) => name);
-    for (const name of used) this.#before!.delete(name);
+    const used = this.#unnamed.splice(0);
     if (used.length === 0) return null;
     return (
       `Each load thread has its own ${used.join(", ")}, which the users use up or count in. Users in different ` +
@@ -35,14 +44,19 @@ export class OwnState {
   }
 }
 
-/** Yields a number that falls with use for each list and counter in a value. It runs no code of the test. */
-function* restsOf(value: unknown, path = "", depth = 0): Generator<[path: string, rest: number]> {
-  if (typeof value === "number" && Number.isInteger(value) && value < MAX_COUNTER) yield [path, -value];
+/** Yields the length of each list and the number of each counter in a value. It runs no code of the test. */
+function* amountsOf(
+  value: unknown,
+  path = "",
+  depth = 0,
+): Generator<{ path: string; amount: number; isCounter?: true }> {
+  if (typeof value === "number" && Number.isInteger(value) && value < MAX_COUNTER)
+    yield { path, amount: value, isCounter: true };
   if (typeof value !== "object" || value === null || types.isProxy(value) || ArrayBuffer.isView(value)) return;
-  if (Array.isArray(value)) yield [path, value.length];
-  else if (types.isSet(value) || types.isMap(value)) yield [path, value.size];
+  if (Array.isArray(value)) yield { path, amount: value.length };
+  else if (types.isSet(value) || types.isMap(value)) yield { path, amount: value.size };
   // An object of a class may be a library's client, which counts its own work.
   else if (depth < MAX_DEPTH && Object.getPrototypeOf(value) === Object.prototype)
     for (const key of Object.keys(value).slice(0, MAX_MEMBERS))
-      yield* restsOf(Object.getOwnPropertyDescriptor(value, key)!.value, `${path}.${key}`, depth + 1);
+      yield* amountsOf(Object.getOwnPropertyDescriptor(value, key)!.value, `${path}.${key}`, depth + 1);
 }

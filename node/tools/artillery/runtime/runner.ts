@@ -72,19 +72,24 @@ export class ArtilleryRunner implements Runner {
     const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu));
     const branch = this.#dealer.branchOf(k);
     const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k);
-    const { processor } = scope.test;
-    if (processor.isReady) processor.ownState.begin();
-    // The variables are compared ever more seldom, after the users 1, 2, 4, 8 and so on.
+    // The variables are compared ever more seldom, before and after the users 1, 2, 4, 8 and so on.
     const isCompared = Number.isInteger(Math.log2(++this.#users));
+    if (isCompared) this.#compareOwnState();
     return new User(scope, session, context, this.#flows[branch]!, isCompared ? this.#namingOwnState(onEnd) : onEnd);
   }
 
-  #namingOwnState(onEnd: OnEnded): OnEnded {
+  #compareOwnState(): void {
     const { context, test } = this.#scope;
+    if (!test.processor.isReady) return;
+    test.processor.ownState.look();
+    const isDivided = (context.timing?.stripe?.().width ?? CIRCLE) < CIRCLE;
+    const warning = isDivided ? test.processor.ownState.warning() : null;
+    if (warning !== null) this.#scope.logOnce(warning);
+  }
+
+  #namingOwnState(onEnd: OnEnded): OnEnded {
     return (iteration, endMs) => {
-      const isDivided = (context.timing?.stripe?.().width ?? CIRCLE) < CIRCLE;
-      const warning = isDivided ? test.processor.ownState.warning() : null;
-      if (warning !== null) this.#scope.logOnce(warning);
+      this.#compareOwnState();
       onEnd(iteration, endMs);
     };
   }

@@ -4,7 +4,7 @@ import type { RequestSender } from "../../../engine/javascript/owners.ts";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { Credentials } from "../../../engine/recording/credentials.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
-import { missWatcher, UNSENT } from "../../../engine/recording/unsent.ts";
+import { listingWatcher, missWatcher, UNSENT } from "../../../engine/recording/unsent.ts";
 import { type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
@@ -30,7 +30,7 @@ import { Networks } from "./networks.ts";
 import { PRELOADS } from "./preloads.ts";
 import { Processor } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
-import { readerFinder } from "./variable-reader.ts";
+import { ALL_VARIABLES, readerFinder } from "./variable-reader.ts";
 
 /** Limits the step names for `fetch` and the logged warnings, because a processor can create any number of URLs. */
 const MAX_NAMES = 1000;
@@ -68,9 +68,13 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, threa
     const reader = readerOf(name);
     if (reader !== null) onMiss(name, reader);
   });
+  const stop = listingWatcher(unsent, misses, resources);
+  const onListing = (): void => {
+    if (stop !== null && readerOf(ALL_VARIABLES) === "test") stop();
+  };
   const warned = new Set<string>();
   const processor = new Processor(bundle.processor, {
-    env: warningIfListed(env, resources),
+    env: watchListing(env, onListing, resources),
     envOfPackages: env,
     files,
     log: resources.log,
@@ -88,10 +92,11 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, threa
 }
 
 /** A copy such as `{ ...process.env }` hides which variables the code wants. */
-function warningIfListed(env: Test["env"], { log }: RunResources): Test["env"] {
+function watchListing(env: Test["env"], onListing: () => void, { log }: RunResources): Test["env"] {
   let hasWarned = false;
   return new Proxy(env, {
     ownKeys(target) {
+      onListing();
       if (!hasWarned) log({ level: "warn", text: LISTS_VARIABLES });
       hasWarned = true;
       return Reflect.ownKeys(target);

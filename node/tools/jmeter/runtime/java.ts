@@ -49,7 +49,7 @@ export interface JavaOptions {
   readonly env: Variables;
   /** These jars and folders follow JMeter on the class path. */
   readonly jars: readonly string[];
-  /** These flags override the defaults, and those in `env` override them. */
+  /** These flags override the defaults, and those in `env` override all of them but the properties of `-D`. */
   readonly jvm?: readonly string[];
 }
 
@@ -63,7 +63,9 @@ export function flagsIn(env: Variables): string[] {
 
 /** Returns the flags of JMeter's start script. The heap is not allocated at once, and is not dumped if it runs out. */
 export function jvmFlags(env: Variables, more: readonly string[] = []): string[] {
-  const given = [...more, ...flagsIn(env)];
+  // Java takes the last of two flags. The heap must suit the machine, but a property may say where the load goes.
+  const isProperty = (flag: string): boolean => flag.startsWith("-D");
+  const given = [...more.filter((flag) => !isProperty(flag)), ...flagsIn(env), ...more.filter(isProperty)];
   const hasCollector = /-XX:\+Use\w+GC\b/.test([...given, env["JAVA_TOOL_OPTIONS"], env["JDK_JAVA_OPTIONS"]].join());
   const defaults = {
     HEAP: ["-Xmx1g"],

@@ -42,8 +42,11 @@ export interface Inspection {
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;
-  /** The environment variables that the locustfiles read: exact `names`, and `prefixes` of names that they may read. `ofFiles` have a value in the test's own files. */
-  readonly variables: Readonly<Record<"names" | "prefixes" | "ofFiles", readonly string[]>>;
+  /**
+   * The environment variables that the locustfiles read: exact `names`, `prefixes` of names that they may read, and names that
+   * can be `joined` of their strings. `ofFiles` have a value in the test's own files.
+   */
+  readonly variables: Readonly<Record<"names" | "prefixes" | "joined" | "ofFiles", readonly string[]>>;
   /** What Locust's configuration files and variables set. Only `inspect` gives this, and only for a user. */
   readonly configured?: { readonly options: Options; readonly ownOptions: readonly OwnOption[] };
   /** What the locustfiles expect of a master. Null if they use none of Locust's distributed features. */

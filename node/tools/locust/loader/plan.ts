@@ -7,6 +7,7 @@ import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.t
 import { commonFolder, filesIn, withProjectFiles } from "../../../loader/files/project-files.ts";
 import { includedVariables, picked, systemVariables, withUnsent } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
+import { isCredentialName } from "../../../plan/syntax/secrets.ts";
 import { MASTER_KINDS } from "../plan/types.ts";
 import { mayTravel, OF_FILES, REPLACEABLE } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
@@ -108,7 +109,9 @@ function masterOf({ master }: Inspection, chosen: string | null): Inspection["ma
 /** Returns the user's values of the environment variables that the locustfiles read, unless --env sets them. */
 function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: Written): Variables {
   const matched = Object.keys(shell).filter((name) => variables.prefixes.some((prefix) => name.startsWith(prefix)));
-  const read = [...new Set([...variables.names, ...matched])].sort();
+  // Two common words can meet by chance, so they send no credential.
+  const joined = variables.joined.filter((name) => !isCredentialName(name));
+  const read = [...new Set([...variables.names, ...matched, ...joined])].sort();
   const names = read.filter((name) => mayTravel(name) && !Object.hasOwn(env, name));
   const lacking = names.filter((name) => shell[name] === undefined);
   const ofFiles = variables.ofFiles.filter((name) => mayTravel(name) && shell[name] === undefined);

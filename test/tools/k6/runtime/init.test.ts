@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { UNSENT } from "../../../../node/engine/recording/unsent.ts";
 import { pulseInto } from "../../../../node/engine/session/pulse.ts";
 import { UNSET_VARIABLES } from "../../../../node/metrics/series/series.ts";
 import { load } from "./support.ts";
@@ -39,3 +40,22 @@ it("each computed name of a variable that is not set is recorded once", async ()
     ["A1", "VU_0", "VU_1"],
   );
 });
+
+for (const [body, stops] of [
+  ["__ENV.OWN", false],
+  ["({ ...__ENV })", true],
+])
+  it(`${body} in a scenario with frozen variables of its own ${stops ? "stops" : "does not stop"} for an unsent address`, async () => {
+    const executor = { kind: "per-vu-iterations", vus: 1, iterations: 1, maxDurationMs: 1000 };
+    const scenarios = [
+      { name: "main", exec: "default", flow: [], executor, startTimeMs: 0, gracefulStopMs: 0, env: { OWN: "1" } },
+    ];
+    using script = await load(
+      `export const options = { features: ["freeze-env"] };
+      export default function () { console.log(__ENV.OWN, Object.isExtensible(__ENV)); console.debug(${body}); }`,
+      { env: { [UNSENT]: "*STAGING" }, planned: { scenarios } },
+    );
+    await script.iterate();
+    assert.equal(script.logs[0], "1 false");
+    assert.equal(/--include-env STAGING/.test(script.aborts.join()), stops);
+  });

@@ -3,7 +3,6 @@
 import { createRequire } from "node:module";
 import { types } from "node:util";
 import { MAX_LOG_LINE_LENGTH } from "../../../../budget/limits.ts";
-import { watchUnset } from "../../../../engine/recording/misses.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Vu } from "../vu/vu.ts";
 
@@ -15,9 +14,8 @@ export function addGlobals(vu: Vu): void {
   const { globals, script } = vu;
   const { env, isInspected } = script.source;
   // Do not copy `env` during inspection, because it is then a proxy that records which variables are read.
-  if (script.mayUse("__ENV") || script.packages !== null)
-    globals.__ENV = isInspected ? env : watchUnset({ ...env }, script.noteUnset);
-  if (script.options.freezesEnv) Object.freeze(globals.__ENV);
+  if (script.mayUse("__ENV") || script.packages !== null) globals.__ENV = isInspected ? env : script.envOf(env);
+  if (isInspected && script.options.freezesEnv) Object.freeze(globals.__ENV);
   if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
   if (script.mayUse("console")) globals.console = consoleOf(vu);
   if (script.mayUse("crypto")) globals.crypto = webCryptoOf(vu);

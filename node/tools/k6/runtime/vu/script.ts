@@ -7,7 +7,7 @@ import { unpacked } from "../../../../common/packed-json.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { awaitingStackOf } from "../../../../engine/javascript/stacks.ts";
 import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
-import { missWatcher, type OnMiss } from "../../../../engine/recording/unsent.ts";
+import { listingWatcher, missWatcher, type OnMiss } from "../../../../engine/recording/unsent.ts";
 import type { LogLine, RunResources } from "../../../../engine/resources.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import type { Refusal } from "../../../../net/guard.ts";
@@ -65,6 +65,7 @@ export class Script {
   /** The latest scope, through which a secret is fetched. The init code has no scope of its own. */
   host: Host | null = null;
   readonly #onMiss: OnMiss;
+  readonly #onListing: (() => never) | null;
   #namedVariables: ReadonlySet<string> | undefined;
   #setup: { readonly data: string | null; readonly json: string | null } | null = null;
   readonly #texts = new Map<string, string>();
@@ -77,6 +78,7 @@ export class Script {
     this.program = new Program(source.bundle);
     this.options = vuOptionsOf(source.options);
     this.#onMiss = missWatcher(source.unsent ?? "", this.misses, source.resources);
+    this.#onListing = listingWatcher(source.unsent ?? "", this.misses, source.resources);
     this.packages = packagesOf(source, this.#onMiss);
   }
 
@@ -92,8 +94,15 @@ export class Script {
     return this.#mentions.getOrInsertComputed(word, () => this.source.bundle.code.includes(word));
   }
 
+  /** Returns a VU's own `__ENV` with these variables. */
+  envOf(variables: object): object {
+    const env = { ...variables };
+    if (this.options.freezesEnv) Object.freeze(env);
+    return watchUnset(env, this.#noteUnset, this.#onListing);
+  }
+
   /** Records a read of an unset variable, unless the code names it as `__ENV.NAME`: those are always sent if set. */
-  readonly noteUnset = (name: string): void => {
+  readonly #noteUnset = (name: string): void => {
     this.#namedVariables ??= new Set(
       Array.from(this.source.bundle.code.matchAll(/(?:__ENV|process\.env)\.(\w+)/g), ([, one]) => one!),
     );

@@ -148,8 +148,9 @@ export class Vu implements VuHost, LoopOwner {
     if (this.#sampler !== null) this.#sampler.customMetrics = this.script.metrics;
     if (this.#env === undefined) return;
     const own = scope.scenario?.env ?? {};
-    this.globals.__ENV = Object.keys(own).length === 0 ? this.#env : { ...this.#env, ...own };
-    if (this.script.options.freezesEnv) Object.freeze(this.globals.__ENV);
+    this.globals.__ENV =
+      Object.keys(own).length === 0 ? this.#env : this.script.envOf({ ...unwatched(Object(this.#env)), ...own });
+    if (this.script.options.freezesEnv) Object.freeze(this.variables);
   }
 
   /** Calls an exported function within `group`. The listener may be called before this method returns. */

@@ -34,7 +34,7 @@ final class Uses {
   private final Path root;
   private final List<Path> programs = List.of(Path.of(System.getProperty("java.home")),
       Path.of(System.getProperty("jmeter.home")).toAbsolutePath());
-  /** The hashes of the names that have stayed with the user (engine/recording/unsent.ts). */
+  /** The list of the variables that have stayed with the user (engine/recording/unsent.ts). */
   private final String unsent = Objects.requireNonNullElse(System.getenv("LOADSWARM_UNSENT"), "");
   private final Set<Use> known = ConcurrentHashMap.newKeySet();
   private final Queue<Use> fresh = new ConcurrentLinkedQueue<>();
@@ -75,7 +75,7 @@ final class Uses {
         return new AbstractSet<>() {
           @Override
           public Iterator<Entry<String, String>> iterator() {
-            if (isInScript()) uses.note("unset", "*");
+            if (isInScript()) uses.noteListing();
             return real.entrySet().iterator();
           }
 
@@ -94,17 +94,29 @@ final class Uses {
   /** A script that asks in every loop pays for the look at the stack only once. */
   private void noteUnset(String name) {
     if (known.contains(new Use("unset", name))) return;
-    String reader = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
-        .filter(className -> !OF_PLATFORM.matcher(className).lookingAt()).findFirst().orElse(""));
-    boolean isOfTest = OF_TEST.matcher(reader).find();
-    if (unsent.contains((isOfTest ? "" : "@") + hashOf(name))) awaitEnd(name);
+    boolean isOfTest = isReadByTest();
+    if (unsent.contains((isOfTest ? "" : "@") + hashOf(name)))
+      awaitEnd(List.of(name), () -> Link.send(Link.object("kind", "unsent", "name", name)));
     note(isOfTest ? "unset" : "unsetInLibraries", name);
   }
 
+  private void noteListing() {
+    List<String> names = Arrays.stream(unsent.split(" ")).filter(item -> item.startsWith("*"))
+        .map(item -> item.substring(1)).toList();
+    if (!names.isEmpty() && isReadByTest()) awaitEnd(names, () -> Link.send(Link.object("kind", "listed", "names", names)));
+    note("unset", "*");
+  }
+
+  private static boolean isReadByTest() {
+    String reader = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
+        .filter(className -> !OF_PLATFORM.matcher(className).lookingAt()).findFirst().orElse(""));
+    return OF_TEST.matcher(reader).find();
+  }
+
   /** Has the run aborted, and never returns, because JMeter would catch an exception and send the request all the same. */
-  private void awaitEnd(String name) {
-    fresh.add(new Use("unset", name));
-    Link.send(Link.object("kind", "unsent", "name", name));
+  private void awaitEnd(List<String> names, Runnable abort) {
+    for (String name : names) fresh.add(new Use("unset", name));
+    abort.run();
     new Semaphore(0).acquireUninterruptibly();
   }
 

@@ -102,7 +102,7 @@ class Uses:
         sys.addaudithook(self._on_event)
         watch_probes(lambda path: self._look("probed", path))
         variables.watch(self._on_unset, only_missing=True)
-        variables.watch_listing(lambda: self._note("unset", "*"))
+        variables.watch_listing(self._on_listing)
         sys.meta_path += [self, self.imports]
         # OpenSSL opens certificates by itself. gevent's class extends the original one.
         context: Any = next(each for each in reversed(ssl.SSLContext.__mro__) if each.__module__ == "ssl")
@@ -114,19 +114,25 @@ class Uses:
         if not is_own and name.startswith("LOCUST_"):
             return
         if self._unsent and variables.is_unsent(self._unsent, name, is_own):
-            self._await_abort(name)
+            self._await_abort([name], {"kind": "unsent", "name": name})
         self._note("unset" if is_own else "unsetInLibraries", name)
 
-    def _await_abort(self, name: str) -> None:
+    def _on_listing(self, is_own: bool) -> None:
+        if is_own and (names := variables.unsent_addresses(self._unsent)):
+            self._await_abort(names, {"kind": "listed", "names": names})
+        self._note("unset", "*")
+
+    def _await_abort(self, names: list[str], message: dict[str, Any]) -> None:
         """Does not raise at once, because the test might catch that and go on with a fallback."""
         import gevent
 
         from . import pipe
 
-        self._note("unset", name)
-        pipe.send({"kind": "unsent", "name": name})
+        for name in names:
+            self._note("unset", name)
+        pipe.send(message)
         gevent.sleep(_ABORT_SECONDS)
-        raise gevent.GreenletExit(f"the variable {name} was not sent")
+        raise gevent.GreenletExit(f"the agent lacks {', '.join(names)}")
 
     def end_loading(self) -> None:
         """Forgets the uses that all processes have in common."""

@@ -21,13 +21,16 @@ _LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
 _MAX_SETTINGS_BYTES = 64 * 1024
 #: Matches a line of `.env` or `settings.ini` that gives a variable a value.
 _DEFINITION = re.compile(r"""^[ \t]*(?:export[ \t]+)?([A-Z][A-Z\d_]*)[ \t]*=[ \t]*["']?[^\s"'#]""", re.MULTILINE)
-#: Matches a name that may be that of a credential. Two common words can meet by chance, so they send none of those.
-_LIKE_A_CREDENTIAL = re.compile("TOKEN|SECRET|PASS|PWD|KEY|AUTH|CREDENTIAL|SESSION|COOKIE", re.IGNORECASE)
 
 
 def is_unsent(hashes: str, name: str, is_own: bool) -> bool:
     """Returns whether the user has a variable that was not sent and matters to its reader (recording/unsent.ts)."""
     return ("" if is_own else "@") + hashlib.sha256(name.encode(errors="replace")).hexdigest()[:10] in hashes
+
+
+def unsent_addresses(unsent: str) -> list[str]:
+    """Returns the names of the addresses that the user may have set for the test and that were not sent."""
+    return [item[1:] for item in unsent.split() if item.startswith("*")]
 
 
 def _package_of(frame: Any) -> str:
@@ -78,18 +81,21 @@ def watch(on_read: Callable[[str, bool], None], only_missing: bool) -> None:
         kind.copy = lambda environ: Copy(environ)
 
 
-def watch_listing(on_listing: Callable[[], None]) -> None:
-    """Calls `on_listing` once, when the test goes through all variables, which hides the names that it wants."""
+def watch_listing(on_listing: Callable[[bool], None]) -> None:
+    """Calls `on_listing` when the test goes through all variables, saying whether the user's own code does."""
     kind: Any = type(os.environ)
     iterate = kind.__iter__
 
     def watched(environ: Any) -> Any:
         frame: Any = sys._getframe(1)
-        while frame.f_back and _package_of(frame) in ("collections", "_collections_abc"):
+        # The `copy` of `watch` lies in this module.
+        while frame.f_back and (
+            _package_of(frame) in ("os", "collections", "_collections_abc") or frame.f_globals is globals()
+        ):
             frame = frame.f_back
-        if is_own_file(frame.f_code.co_filename) or _package_of(frame) == "pydantic_settings":
-            kind.__iter__ = iterate
-            on_listing()
+        is_own = is_own_file(frame.f_code.co_filename)
+        if is_own or _package_of(frame) == "pydantic_settings":
+            on_listing(is_own)
         return iterate(environ)
 
     kind.__iter__ = watched
@@ -119,14 +125,14 @@ class Reads:
         # If a helper such as setting("BASE_URL") may read variables, guess that upper-case strings are their names.
         is_computed = bool(fields) or uses > len(written)
         guessed = set(filter(_LIKE_A_NAME.fullmatch, texts)) if is_computed else set()
+        joined: list[str] = []
         # A copy of the variables is read by names in any form, such as attributes, keywords or parts of a format.
         if is_computed:
             names |= _named_by(_words_in(files), self._inherited)
             upper = {text.upper() for text in texts}
-            joined = (
+            joined = sorted(
                 name for name in self._inherited if "_" in name.strip("_") and upper >= {*name.upper().split("_")}
             )
-            names |= {name for name in joined if not _LIKE_A_CREDENTIAL.search(name)}
             names |= {text for text in self._inherited & texts if "-" in text or "." in text}
         # pydantic-settings puts its `env_prefix` before each field, and ignores the case.
         names |= self._inherited & {text.upper() + field for text in texts if text.endswith("_") for field in fields}
@@ -134,7 +140,7 @@ class Reads:
         # This comes last, because it reads variables itself.
         of_files = {name for name in set(os.environ) - self._inherited if os.environ[name]} | _defined_in(files)
         read = sorted({*names, *guessed, *fields} - set(prefixes))
-        return {"names": read, "prefixes": prefixes, "ofFiles": sorted(of_files)}
+        return {"names": read, "prefixes": prefixes, "joined": joined, "ofFiles": sorted(of_files)}
 
 
 def _defined_in(files: list[str]) -> set[str]:
