@@ -166,7 +166,7 @@ scenarios:
   s: { executor: constant-arrival-rate, rate: 5, duration: 3, lateLimit: 10s, flow: [{ get: /x }] }
 `,
   );
-  const { code, err } = await run(plan);
+  const { code, err } = await runCli(["run", plan]);
   assert.equal(code, 104);
   assert.match(err, /bare\.yaml:4:60 scenarios\.s\.duration: must have a unit: 3s or 3ms/);
 

@@ -40,7 +40,7 @@ it("the result of setup and the secrets reach every thread, and teardown", async
   assert.deepEqual(target.seen.toSorted(), ["/setup", ...each("/t/t/sesame"), "/teardown/t", ...each("/vu")]);
 });
 
-it("a renewal sees a result of setup that is in a file, and names the credentials in its own", async () => {
+it("a renewal sees a result of setup that is in a file", async () => {
   await using target = await startTarget(answer);
   const renew = [{ get: "/refresh/{{ token }}" }];
   const plan = planAt(target.url, FAST, { renew, renewEvery: "1s" });
@@ -50,8 +50,8 @@ it("a renewal sees a result of setup that is in a file, and names the credential
   const setupData = referenceTo({ sha256: "0".repeat(64), sizeBytes: text.length });
   await using run = startEngine({ inputsOf: () => INPUTS });
   const inputs = { ...INPUTS, files: { [SETUP_FILE_KEY]: file }, setupData };
-  const { outcome, credentials } = await run.engine.runPhase("renew", "run-1", plan, inputs);
-  assert.deepEqual([outcome, credentials, target.seen], ["passed", ["the-first-token"], ["/refresh/the-first-token"]]);
+  const { outcome } = await run.engine.runPhase("renew", "run-1", plan, inputs);
+  assert.deepEqual([outcome, target.seen], ["passed", ["/refresh/the-first-token"]]);
 });
 
 it("the warm-up reaches neither the target nor its proxy", async () => {
