@@ -99,7 +99,7 @@ script:
   name: script.js
   # Set this to more than half of the agents.
   minAgents: 2
-  # The script finds these values in __ENV.
+  # The script finds these values in __ENV. Credentials are refused here: put them into "runSecrets", for k6/secrets.
   env: {}
 
 # These text files lie beside the plan or the script, by name: its modules, its data and its bodies.

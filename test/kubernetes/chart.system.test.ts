@@ -73,6 +73,14 @@ describe("the Helm chart", { skip }, () => {
     assert.deepEqual(args.slice(1, 4), ["/etc/loadswarm/plan/script.js", "--min-agents=2", "--env=A=$$(B)"]);
   });
 
+  it("refuses a credential among the script's variables, and shows how to use a Secret", () => {
+    const withEnv = (env) =>
+      templated({ "script.source": "export default () => {}", "script.env": env, publishOnce: false });
+    for (const env of [{ API_TOKEN: "t0ken" }, { SECRET_KEY_BASE: "4f9a1c77e2" }, { DB: "mysql://app:pw@db" }])
+      assert.throws(() => withEnv(env), /create secret generic/);
+    withEnv({ AUTH: "basic", USE_TOKEN: "1", SECRET_MANAGER_REGION: "us-east-1", PROJECT_KEY: "shop" });
+  });
+
   it("gives an agent the default memory for its cores", () => {
     for (const cores of [1, 3, 16])
       assert.equal(

@@ -30,7 +30,21 @@
 {{- with .Values.api.hosts }}{{ $_ := set $data "LOADSWARM_API_HOST" (join "," .) }}{{ end }}
 {{- end }}
 {{- $_ := mergeOverwrite $data .Values.options }}
+{{- range get $data "LOADSWARM_ENV" | toString | splitList "\n" | compact }}{{ include "loadswarm.refuseCredential" . }}{{ end }}
 {{- toYaml $data -}}
+{{- end -}}
+
+{{/* Fails if NAME=VALUE is a credential, because many people can read a ConfigMap and a Job's arguments. */}}
+{{- define "loadswarm.refuseCredential" -}}
+{{- $name := regexFind "^[^=]*" . }}
+{{- $value := trimPrefix (print $name "=") . }}
+{{- $isNamed := regexMatch "(?i)(token|secret|pass(word|wd|phrase)|authorization|(api|app|access|auth|client|license|private|secret|subscription)_?key|(^|_)(pass|pw|pwd))[0-9]*$" $name }}
+{{- $isSwitch := regexMatch "(?i)^(true|false|on|off|yes|no|none|[0-9]{0,3})$" $value }}
+{{- $mayBeNamed := regexMatch "(?i)secret|password|(key|auth|session|cookie|credentials?|jwt)$" $name }}
+{{- $looksRandom := regexMatch "[A-Za-z0-9+]{20}|[0-9][A-Za-z]+[0-9]+[A-Za-z]" $value }}
+{{- if or (and $isNamed (not $isSwitch)) (and $mayBeNamed $looksRandom) (regexMatch "://[^/:@]*:[^/@]+@" $value) }}
+{{- fail (printf "the ConfigMap would show the credential %s of script.env. Put it into a Secret: kubectl -n NAMESPACE create secret generic loadswarm-run-secrets --from-literal=%s=VALUE. Then set runSecrets=loadswarm-run-secrets, and let the script read it from k6/secrets: await secrets.get(%q)" $name $name $name) }}
+{{- end }}
 {{- end -}}
 
 {{- define "loadswarm.planFile" -}}

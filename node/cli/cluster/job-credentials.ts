@@ -1,21 +1,23 @@
 // Keeps credentials out of the manifest that `job` prints, because people commit it, and a ConfigMap is open to many.
 
 import { posix } from "node:path";
+import { isScalar, isSeq, parseAllDocuments, visit } from "yaml";
 import { shellWord } from "../../client/command-text.ts";
 import { usageError } from "../../common/errors.ts";
-import { Credentials } from "../../engine/recording/credentials.ts";
+import { ofPackedTables } from "../../engine/recording/credentials.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { filesOf } from "../../loader/files/plan-files.ts";
-import { credentialsOfFiles } from "../../plan/credentials/sources.ts";
-import { credentialsIn, Found, isCommon } from "../../plan/credentials/values.ts";
-import { JWT } from "../../plan/syntax/secrets.ts";
+import { type Mask, maskOf } from "../../plan/credentials/mask.ts";
+import { credentialsOfFiles, credentialsOfPlan } from "../../plan/credentials/sources.ts";
+import { Found } from "../../plan/credentials/values.ts";
+import { certainInSetting, certainInText, hasCredentialInCode } from "./certain-credentials.ts";
 import type { Job } from "./job-objects.ts";
 
 const PRIVATE_KEY = /PRIVATE KEY-----[\s\\nr]*[\w+/]{20}|PRIVATE KEY-----\s*Proc-Type/;
 const KEY_STORE = /\.(?:p12|pfx|jks|keystore)$/i;
-/** Matches a name and a quoted text in code, as in `password: "…"`, `TOKEN = '…'` or `__ENV.TOKEN || "…"`. */
-const LITERAL = /([\w.-]{1,100})["'\]]{0,2}\s*(?::|=|\|\||\?\?)\s*(["'`])([^"'`\n]{1,5000})\2/g;
-const URL_IN_TEXT = /[\w+]{2,20}:\/\/[^\s"'`<]{1,2000}/g;
+const YAML_FILE = /\.ya?ml$/;
+/** These files hold only settings or rows, and no labels, selectors or code. */
+const SETTINGS_FILE = /(?:^|\/)\.env\.|\.(?:env|[ct]sv|properties)$/i;
 /** Matches the value of a flag that is a variable or a header. */
 const PAIR = /^([\w.-]+)(?:=|: *(?!\/\/))(.*)$/s;
 
@@ -26,26 +28,41 @@ export function secretKeyOf(path: string): string {
 
 /** Returns the paths of the files that have a credential or a private key. */
 export function filesWithCredentials(contents: ReadonlyMap<string, Buffer>, loaded: LoadedPlan): string[] {
-  const { mask } = credentialsOf(loaded);
+  const mask = maskOfPlan(loaded);
+  const ruleOf = (path: string) => (SETTINGS_FILE.test(path) ? certainInSetting : certainInText);
   // The files that are left out are those of packages, whose examples and tests often have made-up keys.
-  return [...credentialsOfFiles(contents)].flatMap(([path, ofData]) => {
-    const text = contents.get(path)!.toString("latin1");
-    const inCode = [
-      ...[...text.matchAll(LITERAL)].flatMap(([, name, , value]) => credentialsIn(name!, value!)),
-      ...(text.match(URL_IN_TEXT) ?? []).flatMap((url) => credentialsIn("", url)),
-      ...(text.match(JWT) ?? []).filter((token) => token.includes(".")),
-    ];
+  return [...credentialsOfFiles(contents, ruleOf)].flatMap(([path, ofData]) => {
+    const text = contents.get(path)!.toString();
     const isKey = KEY_STORE.test(path) || PRIVATE_KEY.test(text);
-    return isKey || ofData.length > 0 || !inCode.every(isCommon) || mask(text) !== text ? [path] : [];
+    const inData = YAML_FILE.test(path) ? (inYaml(text) ?? ofData) : ofData;
+    return isKey || inData.length > 0 || hasCredentialInCode(text) || mask(text) !== text ? [path] : [];
   });
 }
 
+/** Returns null if the text is not YAML, as a template may not be. */
+function inYaml(text: string): string[] | null {
+  const documents = parseAllDocuments(text, { logLevel: "silent" });
+  if (documents.some(({ errors }) => errors.length > 0)) return null;
+  // The values are read from the syntax tree, where no alias can multiply them.
+  const found = new Found(certainInText);
+  for (const document of documents)
+    visit(document, {
+      Map(_, { items }) {
+        const plain = (node: unknown): unknown =>
+          isScalar(node) ? node.value : isSeq(node) ? node.items.map(plain) : null;
+        found.addAll(Object.fromEntries(items.map(({ key, value }) => [plain(key), plain(value)])));
+      },
+    });
+  return found.values;
+}
+
 /** A table may have no header, and get the names of its columns from the plan or from the `payloads` of a compiled test. */
-function credentialsOf(loaded: LoadedPlan): Credentials {
+function maskOfPlan(loaded: LoadedPlan): Mask {
   const files = filesOf(loaded);
   const compiled = Object.keys(files).filter((name) => /^\(.* test\)$/.test(name));
   const payloads = compiled.map((name) => JSON.parse(Buffer.from(files[name]!).toString()).payloads);
-  return new Credentials({ files, secrets: {} }, loaded.plan).add("payloads", payloads);
+  const ofTables = [new Found().addAll([loaded.plan.data, payloads]).values, ...ofPackedTables(loaded.plan, files)];
+  return maskOf([], [...credentialsOfPlan(loaded.plan, certainInText), ...ofTables.flat()]);
 }
 
 /** Returns the command that creates or updates the Secret with these files. */
@@ -69,10 +86,12 @@ export function checkNoCredentials(job: Job, paths: readonly string[]): void {
   const { name, namespace, args, variables = {}, patch, filesSecret } = job;
   const places = [
     ...Object.entries(variables).flatMap(([key, value]) =>
-      credentialsIn(key, value).length > 0 ? [{ key, place: `the variable ${key}` }] : [],
+      certainInSetting(key, value).length > 0 ? [{ key, place: `the variable ${key}` }] : [],
     ),
     ...args.flatMap(placesIn),
-    ...(new Found().addAll(patch).values.length > 0 ? [{ key: "NAME", place: "the file of --patch" }] : []),
+    ...(new Found(certainInSetting).addAll(variablesOf(patch)).values.length > 0
+      ? [{ key: "NAME", place: "the file of --patch" }]
+      : []),
   ];
   if (places.length > 0) {
     const literals = [...new Set(places.map(({ key }) => `--from-literal=${key}=VALUE`))].join(" ");
@@ -88,10 +107,17 @@ export function checkNoCredentials(job: Job, paths: readonly string[]): void {
   );
 }
 
+/** The rest of a patch has the names of objects, such as the `key` of a toleration or of a Secret. */
+function variablesOf(patch: Job["patch"]): unknown[] {
+  const { containers = [], initContainers = [] } = patch?.["spec"] ?? {};
+  const variables = [containers, initContainers].flat().flatMap((container) => container?.env ?? []);
+  return variables.map((variable) => ({ name: variable?.name, value: variable?.value }));
+}
+
 /** `key` is the name that the value could have in a Secret. */
 function placesIn(arg: string): { key: string; place: string }[] {
   const [, flag, value = arg] = /^(--[\w-]+)=(.*)$/s.exec(arg) ?? [];
   const [, name = "", text = value] = (flag === "--env" || flag === "--header" ? PAIR.exec(value) : null) ?? [];
-  if (credentialsIn(name, text).length === 0) return [];
+  if (certainInSetting(name, text).length === 0) return [];
   return [{ key: flag === "--env" ? name : "NAME", place: flag === undefined ? "the URL" : `${flag} ${name}`.trim() }];
 }

@@ -13,10 +13,10 @@ import type { Loaded } from "../../loader/load.ts";
 import { givenVariables } from "../../loader/options/checks.ts";
 import { includedVariables, picked, systemVariables } from "../../loader/options/environment.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
-import { credentialsIn } from "../../plan/credentials/values.ts";
 import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
 import { PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
+import { certainInSetting } from "../cluster/certain-credentials.ts";
 import { checkNoCredentials, filesCommand, filesWithCredentials, secretKeyOf } from "../cluster/job-credentials.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
 import { withInstalledFiles } from "../cluster/job-installed.ts";
@@ -195,7 +195,7 @@ function includedOf({ "include-env": names }: Values, ofSecrets: readonly string
     if (name === "PATH" || FIND_PROGRAMS.has(name))
       throw usageError(`a Job needs the ${name} of its image`, `Leave out --include-env ${name}.`);
     // `checkNoCredentials` refuses a value that is recognised as a credential.
-    if (credentialsIn(name, all[name] ?? "").length === 0)
+    if (certainInSetting(name, all[name] ?? "").length === 0)
       warn(`the Job shows the value of ${name}; if that is secret, use --env-from SECRET`, io);
   }
   return { all, ofShell: picked(all, shown) };

@@ -2,9 +2,10 @@
 
 import { unpacked } from "../../common/packed-json.ts";
 import { percentDecoded } from "../../common/percent-decoded.ts";
+import type { Tag } from "../../metrics/series/series.ts";
 import { echoesOf, type Finder, finderOf, masked, plainAndInUrl } from "../../plan/credentials/mask.ts";
 import { credentialsOfFiles, credentialsOfPlan, credentialsOfSetup } from "../../plan/credentials/sources.ts";
-import { credentialVariablesOf } from "../../plan/credentials/sources.ts";
+import { credentialVariablesOf, MIN_SETUP_CHARS } from "../../plan/credentials/sources.ts";
 import { Found, MAX_VALUES } from "../../plan/credentials/values.ts";
 import { maskName } from "../../plan/syntax/secrets.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -19,6 +20,8 @@ import { markedIn } from "./setup-marks.ts";
 const MAX_BODY_BYTES = 4096;
 /** The credentials of earlier results stay, because a token may be valid for long after its renewal. */
 const MAX_EARLIER_VALUES = 1000;
+/** Only this many values of a setup are masked like secrets, because each takes 0.1 ms in every load thread. */
+const MAX_LIKE_SECRETS = 1000;
 
 interface Inputs extends Pick<RunInputs, "secrets" | "setupData"> {
   readonly files: Readonly<Record<string, SharedArrayBuffer | Uint8Array>>;
@@ -69,6 +72,11 @@ export class Credentials {
     return maskName(this.mask(value));
   }
 
+  /** A tag with `isReserved` comes from the plan, which has masked it. */
+  maskTags(tags: readonly Tag[]): Tag[] {
+    return tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.maskTag(tag.value) }));
+  }
+
   /** Adds the credentials in plain data, such as the variables of a child process. `source` names it. */
   add(source: string, data: unknown): this {
     this.#set(source, [], new Found().addAll(data).values);
@@ -84,11 +92,19 @@ export class Credentials {
     if (data === null || data === this.#setupData) return;
     this.#setupData = data;
     const json = unpacked(data);
-    const marked = markedIn(json);
-    this.#ofSetup = [
-      ...new Set([...marked, ...credentialsOfSetup(json), ...this.#ofSetup.slice(0, MAX_EARLIER_VALUES)]),
-    ];
-    this.#set("setup", marked, this.#ofSetup);
+    this.addOfSetup(credentialsOfSetup(json), markedIn(json));
+  }
+
+  /** `marked` are the secrets in the setup's result. */
+  addOfSetup(credentials: readonly string[], marked: readonly string[] = []): this {
+    this.#ofSetup = [...new Set([...marked, ...credentials, ...this.#ofSetup.slice(0, MAX_EARLIER_VALUES)])];
+    const long = new Set(this.#ofSetup.filter(({ length }) => length >= MIN_SETUP_CHARS).slice(0, MAX_LIKE_SECRETS));
+    this.#set(
+      "setup",
+      [...marked, ...long],
+      this.#ofSetup.filter((value) => !long.has(value)),
+    );
+    return this;
   }
 
   #set(source: string, secrets: readonly string[], credentials: readonly string[]): void {
@@ -102,7 +118,7 @@ function textOf({ path, headers, body }: PreparedRequest): string {
   return `${path} ${headers.join(" ")} ${start}`;
 }
 
-function ofPackedTables({ data = {} }: Partial<Plan>, files: Inputs["files"]): string[][] {
+export function ofPackedTables({ data = {} }: Partial<Plan>, files: Inputs["files"]): string[][] {
   return Object.values(data).map(({ fields, file }) => {
     const found = new Found();
     if (file === undefined || !Object.hasOwn(files, file)) return [];

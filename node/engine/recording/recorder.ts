@@ -55,7 +55,7 @@ export class Recorder {
   readonly sampler: Sampler | null = null;
   /** Set in a run with a warm-up. What it covers is recorded in series of their own. */
   warmUp: WarmUp | null = null;
-  /** These are masked in every tag and sample. A tag with `isReserved` comes from the plan, which has masked it. */
+  /** These are masked in every tag and sample. */
   credentials = new Credentials();
   /** Maps the slot of a series to the slot that it has during the warm-up. */
   readonly #twins = new Map<number, number>();
@@ -90,8 +90,7 @@ export class Recorder {
    * Once the thread has too many series, a new key gets the slot of a shared overflow series (`#admitted`).
    */
   intern(key: SeriesKey, type: SeriesType): number {
-    const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.credentials.maskTag(tag.value) }));
-    return this.#intern({ metric: key.metric, tags }, type);
+    return this.#intern({ metric: key.metric, tags: this.credentials.maskTags(key.tags) }, type);
   }
 
   /** Returns the slot in which a value for `slot` is recorded now. `value` is given for a trend. */

@@ -1,8 +1,8 @@
 // Masks credentials in a target's response: those of the run, those that the request sent, and whatever looks like one.
 
-import { formsOf, maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../../plan/credentials/mask.ts";
+import { formsOf, maskEchoes, spellingsOf } from "../../plan/credentials/mask.ts";
 import { credentialMembers, maskShapes } from "../../plan/credentials/shapes.ts";
-import { isCommon } from "../../plan/credentials/values.ts";
+import { isCommon, partsOf } from "../../plan/credentials/values.ts";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { startOf } from "../../protocols/contract/request-body.ts";
@@ -30,7 +30,7 @@ function secretsOf(request: PreparedRequest): string[] {
       : startOf(request.body, MAX_SEARCHED_CHARS).toString();
   const values = [message?.mqtt?.password ?? "", ...parameterSecrets(path), ...parameterSecrets(body)];
   for (let i = 0; i < headers.length; i += 2)
-    if (isCredentialName(headers[i]!)) values.push(...headerSecrets(headers[i]!.toLowerCase(), headers[i + 1]!));
+    if (isCredentialName(headers[i]!)) values.push(...partsOf(headers[i]!, headers[i + 1]!));
   for (const [, value] of credentialMembers(body)) values.push(unquoted(value));
   const sent = values.filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false");
   const encoded = formsOf(sent.filter((value) => !isCommon(value))).filter((form) => !isCommon(form));
@@ -41,19 +41,6 @@ function parameterSecrets(text: string): string[] {
   return [...text.matchAll(/(?:^|[?&;])([\w.%[\]-]{1,100})=([^&]*)/g)].flatMap(([, name, value]) =>
     isCredentialName(name!) ? [value!, new URLSearchParams(`v=${value}`).get("v")!] : [],
   );
-}
-
-function headerSecrets(name: string, value: string): string[] {
-  // Short cookies are assumed to be settings, such as a language, unless they are named like a credential.
-  if (name === "cookie")
-    return [...value.matchAll(/([^=;\s]+)="?([^;"]*)/g)].flatMap(([, key, text]) =>
-      isCredentialName(key!) || text!.length >= MIN_PREFIX_CHARS ? [text!] : [],
-    );
-  const [, scheme, token] = /^([A-Za-z][\w-]*) +(.+)$/.exec(value) ?? [];
-  if (token === undefined || !name.endsWith("authorization")) return [value];
-  if (scheme!.toLowerCase() !== "basic") return [token];
-  const pair = Buffer.from(token, "base64").toString();
-  return [token, pair.slice(pair.indexOf(":") + 1)];
 }
 
 function unquoted(value: string): string {

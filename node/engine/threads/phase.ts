@@ -5,7 +5,7 @@ import { Worker } from "node:worker_threads";
 import { PHASES } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
-import { outsideScenarios, type Series, type Tag } from "../../metrics/series/series.ts";
+import { outsideScenarios, type Series } from "../../metrics/series/series.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
 import { maskOf } from "../../plan/credentials/mask.ts";
@@ -15,6 +15,7 @@ import { usesPackages } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_CANCEL_MS } from "../javascript/cancellations.ts";
 import { allocateArena, Arena, type ArenaMemory } from "../recording/arena.ts";
+import { Credentials } from "../recording/credentials.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { LogLine, Phase, PhaseResult } from "../resources.ts";
@@ -75,11 +76,10 @@ function timingsOf(plan: Plan, memory: ArenaMemory): readonly Series[] {
 /** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */
 function masked(series: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
   if (credentials.length === 0) return series;
-  const mask = maskOf([], credentials);
-  const maskTag = (tag: Tag): Tag => (tag.isReserved ? tag : { ...tag, value: mask(tag.value) });
-  const shows = ({ tags }: Series): boolean => tags.some((tag) => maskTag(tag).value !== tag.value);
+  const known = new Credentials().addOfSetup(credentials);
+  const shows = ({ tags }: Series): boolean => known.maskTags(tags).some(({ value }, i) => value !== tags[i]!.value);
   return series.filter(shows).reduce<readonly Series[]>(
-    (all, one) => mergeSeries(all, [{ ...one, tags: one.tags.map(maskTag) }]),
+    (all, one) => mergeSeries(all, [{ ...one, tags: known.maskTags(one.tags) }]),
     series.filter((one) => !shows(one)),
   );
 }

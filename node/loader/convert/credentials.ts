@@ -1,9 +1,9 @@
 // Recognises the credentials of recorded requests by the names of their headers, cookies, parameters and fields.
 
-import { isUtf8 } from "node:buffer";
 import { percentDecoded } from "../../common/percent-decoded.ts";
+import { basicLoginOf, cookiesIn } from "../../plan/credentials/headers.ts";
 import { escapeComponent } from "../../plan/syntax/escape.ts";
-import { isCredentialName } from "../../plan/syntax/secrets.ts";
+import { isCredentialName, isPlainKey } from "../../plan/syntax/secrets.ts";
 import { xmlDecoded } from "./encoded-search.ts";
 import { isJson } from "./json-values.ts";
 import { wordsOf } from "./names.ts";
@@ -56,17 +56,7 @@ export function isCredentialField(name: string, value: string): boolean {
   if (value.trim() === "") return false;
   if (isPassword(name, value)) return true;
   if (!isCredentialName(name) || /^(?:true|false|on|off|null|undefined|\d{1,3})$/i.test(value)) return false;
-  // Unlike an `api_key`, a `key` or a `project_key` usually names an object.
-  const words = wordsOf(name);
-  const isVague = words.at(-1) === "key" && (words.length === 1 || !isCredentialName(words.join("")));
-  return !isVague || looksLikeToken(value);
-}
-
-/** Returns the user and the password of the value of a header `Authorization: Basic`, or null. */
-export function basicLoginOf(header: string): { user: string; password: string } | null {
-  const bytes = Buffer.from(/^Basic +(.+)/i.exec(header)?.[1] ?? "", "base64");
-  const [, user, password] = /^([^:]*):(.*)$/s.exec(bytes.toString(isUtf8(bytes) ? "utf8" : "latin1")) ?? [];
-  return user === undefined ? null : { user, password: password! };
+  return !isPlainKey(name) || looksLikeToken(value);
 }
 
 /** `of` names the request, as in "entry 3". */
@@ -96,15 +86,14 @@ export function* ofLogin(user: string, password: string, place: string): Generat
 }
 
 function* inCookies(header: string, of: string): Generator<Credential> {
-  for (const [, name, written] of header.matchAll(/([^=;\s]+)=([^;\n]+)/g)) {
-    const decoded = percentDecoded(written!);
+  for (const [name, written] of cookiesIn(header)) {
+    const decoded = percentDecoded(written);
     const place = `the cookies of ${of}`;
     // The plan can encode a decoded value again only if it does so in the same way.
-    const values = escapeComponent(decoded) === written ? [decoded] : [written!, decoded];
+    const values = escapeComponent(decoded) === written ? [decoded] : [written, decoded];
     for (const value of values) {
-      yield* inField(name!, value, place, 0);
-      if (looksLikeToken(value))
-        yield { value, name: name!, place: `the value of ${name} in ${place}`, isPassword: false };
+      yield* inField(name, value, place, 0);
+      if (looksLikeToken(value)) yield { value, name, place: `the value of ${name} in ${place}`, isPassword: false };
     }
   }
 }

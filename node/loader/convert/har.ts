@@ -3,11 +3,12 @@
 import { isUtf8 } from "node:buffer";
 import { isIP } from "node:net";
 import * as v from "valibot";
+import { basicLoginOf } from "../../plan/credentials/headers.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { formatOfType, METHOD_NAME } from "../../plan/protocols/http.ts";
 import { firstNames } from "../../summary/format.ts";
 import { Correlation, type Exchange } from "./correlation.ts";
-import { basicLoginOf, type Credential, credentialsOf } from "./credentials.ts";
+import { type Credential, credentialsOf } from "./credentials.ts";
 import type { RecordedResponse } from "./given-values.ts";
 import { isReadMethod, isTransportHeader } from "./http.ts";
 import { collectionOf, createdBy, isActionName } from "./names.ts";

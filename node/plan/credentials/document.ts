@@ -8,7 +8,7 @@ import { credentialsOfPlan } from "./sources.ts";
 /** To keep masking fast, each string of a plan is cut to this length. */
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
-const ALL_SECRET = new Set(["env", "cookies"]);
+const ALL_SECRET = new Set(["env", "cookies", "maskedSelections"]);
 
 export function maskedDocument(json: string): unknown {
   const document = JSON.parse(json) as object;

@@ -6,7 +6,7 @@ import { decodeText } from "../../common/text-encoding.ts";
 import { allRequestsOf } from "../requests.ts";
 import { isCredentialName } from "../syntax/secrets.ts";
 import type { Capture, Plan } from "../types.ts";
-import { Found } from "./values.ts";
+import { credentialsIn, Found, partsOf, type Rule } from "./values.ts";
 
 /** Only this much of a file is searched, because every load thread does so before it starts. */
 const MAX_FILE_BYTES = 16 * 2 ** 20;
@@ -15,9 +15,14 @@ const PREVIEW_BYTES = 65_536;
 /** Matches a setup result that is a single string, which is usually a token. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
+/** A setup's value of this length is masked if its name is a credential's, even if it is an ordinary word. */
+export const MIN_SETUP_CHARS = 8;
+
+/** Matches the name of a file with one value on each line, such as `tokens.txt`, and captures the name of a value. */
+const LIST_FILE = /^([\w-]+?)s?(?:\.txt)?$/;
 const ENV_FILE = /^\.env(?:\.|$)|\.env$/;
 const SETTINGS_FILE = /\.(?:properties|conf|cfg|ini|toml|ya?ml)$/;
-const SETTING = /^[ \t-]*["']?([\w.-]+)["']?[ \t]*[=:][ \t]*(["']?)(.*?)\2[ \t\r]*$/gm;
+const SETTING = /^[ \t-]*["']?([\w.-]+)["']?[ \t]*[=:][ \t]*(?![ \t]*[{[] )(["']?)(.*?)\2[ \t\r]*$/gm;
 const MEMBER = /"([^"\\]{1,100})"\s*:\s*("(?:[^"\\]|\\.)*"|\d+|\[[^[\]{}]*\])/g;
 const JMX_PAIR = /name="\w+\.name">([^<]*)<\/stringProp>\s*<stringProp name="\w+\.value">([^<]*)</g;
 const JMX_PAIR_REVERSED = /name="Argument\.value">([^<]*)<(?:(?!<\/elementProp).)*?name="Argument\.name">([^<]*)</gs;
@@ -29,17 +34,27 @@ const ASSIGNMENT = /([\w.-]{1,100})(?:=|"\s*:\s*"?)\{\{\s*(\w+)\s*\}\}/g;
 const VARIABLE = /\{\{\s*(\w+)\s*\}\}/g;
 
 /** Searches the plan's variables, steps, tables and settings. A threshold only repeats what is elsewhere. */
-export function credentialsOfPlan(plan: object): string[] {
-  return new Found().addAll({ ...plan, files: null, protos: null, thresholds: null }).values;
+export function credentialsOfPlan(plan: object, rule?: Rule): string[] {
+  return new Found(rule).addAll({ ...plan, files: null, protos: null, thresholds: null }).values;
 }
 
 export function credentialsOfSetup(json: string): string[] {
   const data = parsed(json);
-  return new Found().addAll(data, typeof data === "string" && BARE_TOKEN.test(data) ? "token" : "").values;
+  return new Found(ofSetup).addAll(data, typeof data === "string" && BARE_TOKEN.test(data) ? "token" : "").values;
+}
+
+/** A setup runs in order to log in, and its result has no settings of a shell, so a name is trusted further there. */
+function ofSetup(name: string, value: string): string[] {
+  const isNamed = isCredentialName(name) && value.length >= MIN_SETUP_CHARS && !value.includes("://");
+  // Without the name, a header with cookies counts as a whole too.
+  return [...(isNamed ? [...partsOf("", value), ...partsOf(name, value)] : []), ...credentialsIn(name, value)];
 }
 
 /** Returns the credentials of each file. A file's ending says its format, and code is not searched. */
-export function credentialsOfFiles(files: ReadonlyMap<string, Uint8Array>): Map<string, string[]> {
+export function credentialsOfFiles(
+  files: ReadonlyMap<string, Uint8Array>,
+  ruleOf?: (path: string) => Rule,
+): Map<string, string[]> {
   const own = [...files].filter(([path]) => !/(?:^|[/\\])(?:node_modules|\.loadswarm)[/\\]/.test(path));
   // JMeter names the columns of a file in its plan.
   const tables = own.flatMap(([path, bytes]) => (path.endsWith(".jmx") ? (textOf(bytes).match(JMX_TABLE) ?? []) : []));
@@ -47,17 +62,21 @@ export function credentialsOfFiles(files: ReadonlyMap<string, Uint8Array>): Map<
     tables.map((xml) => [basename(propertyOf(xml, "filename")), propertyOf(xml, "variableNames")]),
   );
   return new Map(
-    own.map(([path, bytes]) => [path, searched(basename(path), bytes, columns.get(basename(path))).values]),
+    own.map(([path, bytes]) => [
+      path,
+      searched(new Found(ruleOf?.(path)), basename(path), bytes, columns.get(basename(path))).values,
+    ]),
   );
 }
 
-function searched(name: string, bytes: Uint8Array, header: string | undefined): Found {
-  const found = new Found();
+function searched(found: Found, name: string, bytes: Uint8Array, header: string | undefined): Found {
+  const [, item = ""] = LIST_FILE.exec(name) ?? [];
   if (header !== undefined || /\.[ct]sv$/i.test(name)) addTable(found, bytes, header);
   else if (/\.(?:json|jsonl|ndjson)$/.test(name)) addMembers(found, bytes);
   else if (ENV_FILE.test(name)) found.addAll(parseEnv(textOf(bytes)));
   else if (SETTINGS_FILE.test(name))
     for (const [, key, , value] of textOf(bytes).matchAll(SETTING)) found.add(key!, value);
+  else if (found.isNamed(item)) for (const [line] of textOf(bytes).matchAll(/[^\r\n]+/g)) found.add(item, line.trim());
   else if (name.endsWith(".jmx")) {
     const xml = textOf(bytes);
     for (const pattern of [JMX_PAIR, JMX_PROPERTY])

@@ -1,7 +1,8 @@
 // Decides which values are credentials. Every source of a run, and `job`, asks `credentialsIn`.
 
 import { percentDecoded } from "../../common/percent-decoded.ts";
-import { isCredentialName, MASK, maskText } from "../syntax/secrets.ts";
+import { isCredentialName, isSureName, looksRandom, MASK, maskText } from "../syntax/secrets.ts";
+import { basicLoginOf, cookiesIn } from "./headers.ts";
 
 /** Each value takes about 100 bytes and a microsecond in every load thread, so one source gives no more than this. */
 export const MAX_VALUES = 100_000;
@@ -10,15 +11,15 @@ const MAX_TEXTS = 5000;
 /** A longer value would fit in no header. */
 const MAX_CHARS = 65_536;
 
-/** Unlike an `api_key`, a `key` or a `project_key` usually names an object, and a `session` a kind of session. */
-const VAGUE_NAME = /(?<!(?:api|app|access|auth|client|license|private|secret|subscription)[^a-z]?)key$|session$/i;
-const LIKE_A_KEY = /^(?=.*\d)(?=.*[a-z])(?!.*\.[a-z]{2,4}$).{12}|^(?=.*[a-z][A-Z].*[a-z][A-Z])[a-zA-Z]{20}/;
-/** A name such as `PASSWORD_FILE` or `secretName` says where a credential is kept. */
-const LOCATION_NAME = /(?:file|path|dir|name|ref|url|length)$/i;
 const PATH = /^(?:[.~]{0,2}\/|[A-Z]:\\)[\w./\\ -]*$/;
-/** Matches a value that a tool computes from others, and those that only switch something on or off. */
-const NO_VALUE = /\{\{.*\}\}|\$\{.*\}|^(?:true|false|on|off|null|none|undefined|)$/is;
-const SCHEME = /^(Bearer|Basic|Token) +(.+)$/i;
+const WEB_URL = /^(?:http|ws)s?:\/\/[^/]*([^?#]*)/i;
+/** Matches the part of a value that a tool computes from others. */
+const TEMPLATE = /\{\{.*\}\}|\$\{.*\}/s;
+const SWITCH = /^(?:true|false|on|off|null|none|undefined|)$/i;
+const SCHEME = /^(?:Bearer|Basic|Token) +/i;
+const ANY_SCHEME = /^[A-Za-z][\w-]* +(?=.)/;
+/** A shorter cookie is taken for a setting, such as a language, unless it is named like a credential. */
+const MIN_COOKIE_CHARS = 12;
 const COMMAND_LINE_FLAG = /^-(?:[JDG]|-)([\w.-]+)=(.*)$/s;
 const NAME_AT_END = /([\w.%[\]-]+)(?:=|"\s*:\s*")$/;
 
@@ -28,18 +29,35 @@ const NAME_AT_END = /([\w.%[\]-]+)(?:=|"\s*:\s*")$/;
  */
 export function credentialsIn(name: string, value: string): string[] {
   if (value.length > MAX_CHARS) return [];
-  if (/^(?:set-)?cookie$/i.test(name) && value.includes("="))
-    return [...value.matchAll(/([^=;\s]+)="?([^;"]*)/g)].flatMap(([, key, text]) =>
-      credentialsIn(isCredentialName(key!) ? key! : "key", text!),
-    );
-  const isNamed = isCredentialName(name) && !LOCATION_NAME.test(name) && !value.includes("://");
-  if (!isNamed) return insideOf(value);
+  if (isCookies(name, value))
+    return cookiesOf(value).flatMap(([key, text]) => credentialsIn(isCredentialName(key) ? key : "key", text));
+  if (!isCredentialName(name)) return insideOf(value);
+  const path = WEB_URL.exec(value)?.[1];
+  if (path !== undefined) return [...insideOf(value), ...path.split("/").filter(looksRandom)];
   const isPath = PATH.test(value) && (name === "PWD" || !/[A-Z]/.test(value.slice(1)));
-  if (isPath || NO_VALUE.test(value) || (VAGUE_NAME.test(name) && !LIKE_A_KEY.test(value))) return [];
-  const [, scheme, token = value] = SCHEME.exec(value) ?? [];
-  if (scheme?.toLowerCase() !== "basic") return [token];
-  return [token, passwordOf(Buffer.from(token, "base64").toString())];
+  if (isPath || SWITCH.test(value)) return [];
+  const written = value.replace(TEMPLATE, "");
+  const isWhole = (written === value && isSureName(name)) || looksRandom(written);
+  return [...(isWhole ? partsOf(name, value) : []), ...(isWhole && !value.includes("://") ? [] : insideOf(value))];
 }
+
+/**
+ * Returns what a value under a credential's name holds, whatever it looks like. This is for values that are known to be in use,
+ * such as the headers of a request that has failed.
+ */
+export function partsOf(name: string, value: string): string[] {
+  if (isCookies(name, value))
+    return cookiesOf(value).flatMap(([key, text]) =>
+      isCredentialName(key) || text.length >= MIN_COOKIE_CHARS ? [text] : [],
+    );
+  const token = value.replace(/authorization$/i.test(name) ? ANY_SCHEME : SCHEME, "");
+  const login = basicLoginOf(value);
+  return login === null ? [token] : [token, login.password || login.user];
+}
+
+const isCookies = (name: string, value: string): boolean => /^(?:set-)?cookie$/i.test(name) && value.includes("=");
+const cookiesOf = (header: string): [name: string, value: string][] =>
+  cookiesIn(header).map(([name, value]) => [name, value.replaceAll('"', "")]);
 
 /** A short or common value would also match ordinary names and numbers, so it is masked only where it follows its name. */
 export function isCommon(value: string): boolean {
@@ -69,11 +87,19 @@ function insideOf(text: string): string[] {
 
 const mayHaveInside = (text: string): boolean => /[=@]|":/.test(text);
 
+/** Returns the credentials in a value, as `credentialsIn` does. */
+export type Rule = (name: string, value: string) => string[];
+
 /** Collects the credentials of one source, such as a file or the result of a setup. */
 export class Found {
   readonly #values = new Set<string>();
   readonly #names = new Map<string, boolean>();
+  readonly #rule: Rule;
   #texts = 0;
+
+  constructor(rule: Rule = credentialsIn) {
+    this.#rule = rule;
+  }
 
   get values(): string[] {
     return [...this.#values];
@@ -87,7 +113,7 @@ export class Found {
     if (this.isFull || (typeof value !== "string" && typeof value !== "number")) return;
     const text = String(value);
     if (!this.isNamed(name) && (!mayHaveInside(text) || this.#texts++ >= MAX_TEXTS)) return;
-    for (const credential of credentialsIn(name, text)) this.#values.add(credential);
+    for (const credential of this.#rule(name, text)) this.#values.add(credential);
   }
 
   isNamed(name: string): boolean {
@@ -104,7 +130,7 @@ export class Found {
       const isTable = Array.isArray(fields) && Array.isArray(rows);
       if (isTable) this.addRows(fields.map(String), rows);
       if (typeof ownName === "string") this.add(ownName, value);
-      if (!isTable) for (const [key, item] of Object.entries(data)) this.addAll(item, key, depth + 1);
+      for (const [key, item] of Object.entries(data)) if (!isTable || key !== "rows") this.addAll(item, key, depth + 1);
     }
     return this;
   }

@@ -1,6 +1,8 @@
 // Converts the plain values of a document into a `Plan` and validates the rules that span several keys. Parts that
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
+import { maskOf } from "../credentials/mask.ts";
+import { credentialsOfPlan } from "../credentials/sources.ts";
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { MIN_RENEW_EVERY_MS, phaseTimeoutMs } from "../phase-limits.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
@@ -74,7 +76,7 @@ export function normalise(
   const context: PlanContext = {
     targets,
     fields: knownFields(data, isValid),
-    names: new StepNames(explicitNames(document, problems)),
+    names: new StepNames(explicitNames(document, problems), maskOf([], hasSteps ? ownCredentials(document) : [])),
     protos,
     data,
     environment,
@@ -124,6 +126,9 @@ export function normalise(
   checkWhole(plan, hasSteps && isComplete, isValid([]), problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
 }
+
+/** A table is left out, because it may be in the document or in a file, and the names must be the same either way. */
+const ownCredentials = (document: Values): string[] => credentialsOfPlan({ ...document, data: null });
 
 function metricsOf(document: Values, problems: Problem[]): Record<"declared" | "queried", DeclaredMetrics> {
   const others = new Map([...declaredMetrics(document), ...capturedMetrics(document, problems)]);

@@ -55,13 +55,16 @@ export function requestOf(
     false,
   );
   const step = defaults.apply(written, FROM_DEFAULTS[definition.destination], variables);
-  const name = (step["name"] as string | undefined) ?? context.names.generate(...definition.defaultName(step, context));
+  const { names } = context;
+  const given = step["name"] as string | undefined;
+  const name = given === undefined ? names.generate(...definition.defaultName(step, context)) : names.given(given);
   const timeoutMs = ms(step["timeout"] ?? defaults.settingOf("timeout"), DEFAULTS.timeoutMs);
   const failures = step["failOn"] ?? (context.isStrict ? "any" : defaults.settingOf("failOn")) ?? "none";
   const failOn =
     failures === "none" ? {} : { failOn: failures === "any" ? FAILURES : ([failures].flat() as Failure[]) };
   const common = { kind: "request", name, timeoutMs, ...tagsOf(step, path, context), ...failOn } as const;
-  const request = withTextBody(definition.normalise(step, common, path, context, written), step);
+  const unmasked = withTextBody(definition.normalise(step, common, path, context, written), step);
+  const request = { ...unmasked, checks: names.ofChecks(unmasked.checks) };
   const metrics = request.captures.flatMap(({ variable, metric }) => (metric ? [[variable, metric] as const] : []));
   return metrics.length === 0
     ? request

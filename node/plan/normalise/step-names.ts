@@ -1,5 +1,7 @@
 // Gives steps without a name a unique default name that shows no credentials, and finds the step that a threshold names.
 
+import type { Mask } from "../credentials/mask.ts";
+
 /** Hands out unique names by appending ` #2`, ` #3` and so on to a name that is taken. */
 class Numbering {
   readonly #taken: Set<string>;
@@ -25,6 +27,8 @@ class Numbering {
 
 /** The default names of a plan's steps. A threshold may name a step with or without its credentials masked. */
 export class StepNames {
+  /** Masks the plan's own credentials. */
+  readonly #mask: Mask;
   readonly #masked: Numbering;
   readonly #unmasked: Numbering;
   /** Maps the unmasked form of each default name to the masked name that results use. */
@@ -33,17 +37,34 @@ export class StepNames {
   readonly #stems = new Map<string, readonly string[]>();
 
   /** `explicit` holds the names that the user gave to steps. Default names never collide with them. */
-  constructor(explicit: ReadonlySet<string>) {
+  constructor(explicit: ReadonlySet<string>, mask: Mask) {
+    this.#mask = mask;
     this.#masked = new Numbering(explicit);
     this.#unmasked = new Numbering(explicit);
   }
 
   /** Reserves and returns the default name of the next step. */
-  generate(unmasked: string, masked = unmasked): string {
+  generate(unmasked: string, shown = unmasked): string {
+    const masked = this.#mask(shown);
     const name = this.#masked.take(masked);
     this.#names.set(this.#unmasked.take(unmasked), name);
     this.#stems.set(name, [masked, unmasked]);
     return name;
+  }
+
+  /** Returns the name of a step that the user has named. */
+  given(written: string): string {
+    const masked = this.#mask(written);
+    return masked === written ? written : this.#names.getOrInsertComputed(written, () => this.#masked.take(masked));
+  }
+
+  /** Masks the names of a step's checks, and numbers those that would become one. */
+  ofChecks<Check extends { readonly name: string }>(checks: readonly Check[]): Check[] {
+    const numbering = new Numbering(checks.map(({ name }) => name));
+    return checks.map((check) => {
+      const masked = this.#mask(check.name);
+      return masked === check.name ? check : { ...check, name: numbering.take(masked) };
+    });
   }
 
   /** Returns the name under which results list the step that a threshold calls `written`. */

@@ -1,5 +1,7 @@
 // Says which names are those of credentials, and masks the values that follow such a name in a text or a URL.
 
+import { percentDecoded } from "../../common/percent-decoded.ts";
+
 export const MASK = "***";
 
 /** These count as a credential only as a name's last word: `api_key` matches, but `monkey` and `key_size` do not. */
@@ -23,9 +25,32 @@ function wordsOf(name: string): string[] {
 /** Returns true if a parameter, header or JSON member with this name usually holds a credential. */
 export function isCredentialName(name: string): boolean {
   const words = wordsOf(name);
+  return endsInCredential(words) || (words.some((word) => ANY_WORD.test(word)) && !HARMLESS.test(words.join("")));
+}
+
+function endsInCredential(words: readonly string[]): boolean {
   const joined = words.join("");
-  if (HARMLESS.test(joined)) return false;
-  return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
+  return !HARMLESS.test(joined) && (LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined));
+}
+
+/** Unlike an `api_key`, a `key` or a `project_key` usually names an object. */
+export function isPlainKey(name: string): boolean {
+  const words = wordsOf(name);
+  return words.at(-1) === "key" && !ENDING.test(words.join(""));
+}
+
+/** Returns true if the name alone is enough. A `session` may be a kind of session, and `SECRET_REGION` is a region. */
+export function isSureName(name: string): boolean {
+  return endsInCredential(wordsOf(name)) && !isPlainKey(name) && !/session$/i.test(name);
+}
+
+/** Matches what people write between separators: an abbreviation, a number, or words with a short number after them. */
+const READABLE = /^(?:.{0,3}|\d{1,11}|(?:\p{Lu}{1,19}|\p{L}\p{Ll}{1,18}(?:\p{Lu}\p{Ll}{2,18})*)\d{0,4})$/u;
+
+/** Returns false for texts such as `us-east-1`, `resetPassword` and the names of files. */
+export function looksRandom(value: string): boolean {
+  if (value.length < 8 || /\.[a-z]{2,4}$/.test(value)) return false;
+  return !value.split(/[-_./:,\s]/).every((part) => READABLE.test(part));
 }
 
 /**
@@ -53,6 +78,8 @@ export function maskValue(name: string, value: string): string {
 }
 
 const PARAMETER = /(^|[?&;#\s"])([\w.%[\]-]{1,100})=/g;
+const IN_URL = /[^&]*/y;
+const IN_TEXT = /(?:\{\{\s*\w[\w.-]*\s*\}\}|[^&\s"])*/y;
 const USER_INFO = /(:\/\/)[^\s/?#@]{1,500}@/g;
 const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
 
@@ -93,12 +120,16 @@ export function maskConnectionStrings(text: string): string {
 
 /** Masks the credentials in a URL or URL template. A value ends only at the next `&`, because it may hold anything. */
 export function maskUrl(url: string): string {
-  return maskParameters(url, /[^&]*/y);
+  return maskParameters(url, IN_URL);
 }
 
 /** Masks the credentials in URLs, `name=value` pairs and JSON members that are part of a longer text. */
 export function maskText(text: string): string {
-  return maskParameters(text, /(?:\{\{\s*\w[\w.-]*\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
+  return maskTextExcept(text);
+}
+
+function maskTextExcept(text: string, isKept?: IsKept): string {
+  return maskParameters(text, IN_TEXT, isKept).replace(JSON_MEMBER, (whole, start, name) =>
     isCredential(name, whole.slice(start.length)) ? start + MASK : whole,
   );
 }
@@ -111,9 +142,14 @@ export function maskName(name: string): string {
   const text = name.includes("eyJ") ? name.replace(JWT, (token) => (token.includes(".") ? MASK : token)) : name;
   // The patterns are slow, and without these characters they find nothing.
   if (!text.includes("=") && !text.includes("@")) return text;
-  if (/^(?:[A-Z]+ )?(?:\/|\w+:\/\/)/.test(text)) return maskUrl(text);
-  return text.includes("://") ? maskText(text) : maskConnectionStrings(text);
+  if (/^(?:[A-Z]+ )?(?:\/|\w+:\/\/)/.test(text)) return maskParameters(text, IN_URL, namesObject);
+  return text.includes("://") ? maskTextExcept(text, namesObject) : maskConnectionStrings(text);
 }
+
+type IsKept = (name: string, value: string) => boolean;
+
+/** Masking these would merge the results of `/search?key=a` and `/search?key=b`. */
+const namesObject: IsKept = (name, value) => isPlainKey(name) && !looksRandom(percentDecoded(value));
 
 /** Masks the credentials in the step or check name of a selector, such as `http_reqs{name:GET /?key=…}`. */
 export function maskSelector(selector: string): string {
@@ -124,7 +160,7 @@ export function maskSelector(selector: string): string {
 }
 
 /** `value` is a sticky pattern that matches the value of a parameter. */
-function maskParameters(given: string, value: RegExp): string {
+function maskParameters(given: string, value: RegExp, isKept?: IsKept): string {
   const text = maskConnectionStrings(given);
   let masked = "";
   let at = 0;
@@ -132,7 +168,7 @@ function maskParameters(given: string, value: RegExp): string {
     if (match.index < at || !isCredentialName(match[2]!)) continue;
     const start = (value.lastIndex = match.index + match[0].length);
     const secret = value.exec(text)![0];
-    if (NO_SECRET.test(secret)) continue;
+    if (NO_SECRET.test(secret) || isKept?.(match[2]!, secret)) continue;
     masked += text.slice(at, start) + MASK;
     at = start + secret.length;
   }

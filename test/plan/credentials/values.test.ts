@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Credentials } from "../../../node/engine/recording/credentials.ts";
 import { maskOf } from "../../../node/plan/credentials/mask.ts";
 import { credentialsOfFiles, credentialsOfSetup } from "../../../node/plan/credentials/sources.ts";
 import { credentialsIn } from "../../../node/plan/credentials/values.ts";
@@ -18,6 +19,16 @@ test("a value is a credential by its name, or has one inside", () => {
     ["", "host=db password=s3cret user=app", ["s3cret"]],
     ["body", '{"user":"ann","password":"s3cret"}', ["s3cret"]],
     ["arg", "-Japi.token=t0ken", ["t0ken"]],
+    ["SECRET_MANAGER_REGION", "us-east-1", []],
+    ["PASSWORD_RESET_PAGE", "reset-password", []],
+    ["SECRET_KEY_BASE", "4f9a1c77e2b0", ["4f9a1c77e2b0"]],
+    ["PASSWORD_ADMIN", "Summer!2026", ["Summer!2026"]],
+    ["signingKey", "MK7F3A9C21B8D44E06", ["MK7F3A9C21B8D44E06"]],
+    ["stripeKey", "mkqwertzuiopasdfghjklyxcv", ["mkqwertzuiopasdfghjklyxcv"]],
+    ["token", "MKa${1}b2c3d4e5", ["MKa${1}b2c3d4e5"]],
+    ["password", "user-{{ vu }}", []],
+    ["DB_PASSWORD", "a://b1c2d3e4", ["a://b1c2d3e4"]],
+    ["HOOK_SECRET", "https://chat.test/hooks/4f9a1c77e2b0", ["4f9a1c77e2b0"]],
     ["PROJECT_KEY", "shop-in-europe", []],
     ["key", "photos/2026/beach1.jpg", []],
     ["DESKTOP_SESSION", "ubuntu-wayland", []],
@@ -53,6 +64,7 @@ test("the credentials of a file are found by its format", () => {
     "users.json": ['[{"name":"ann","apiKey":"a\\/b","pin":1234,"tokens":["c"]}]', ["a/b", "1234", "c"]],
     ".env.local": ['REGION=eu\nexport TOKEN="a b" # note\n', ["a b"]],
     "shop.properties": ["# password=old\ndb.password = a\n", ["a"]],
+    "tokens.txt": ["a\r\nb\n", ["a", "b"]],
     "plan.jmx": [jmx, ["a&b"]],
     "data/rows.txt": ["ann,a\n", ["a"]],
   };
@@ -71,4 +83,19 @@ test("the setup's values are credentials if they are named like one, or if a bar
   assert.deepEqual(credentialsOfSetup(JSON.stringify(data)), ["first-token", "second-token", "third-token"]);
   assert.deepEqual(credentialsOfSetup('"0123456789abcdef"'), ["0123456789abcdef"]);
   assert.deepEqual(credentialsOfSetup('"the shop is open"'), []);
+});
+
+test("a setup's value under any name of a credential is masked from 8 characters", () => {
+  for (const [name, value, expected = "/***"] of [
+    ["session", "9F3A7C21B8D44E06A1C5MKUP"],
+    ["stripeKey", "mkqwertzuiopasdfghjklyxcv"],
+    ["secretRef", "MKref1a2b3c4d5"],
+    ["token", "a${1}bcd"],
+    ["password", "Mksunshine"],
+    ["key", "sunshine"],
+    ["password", "admin", "/admin"],
+  ]) {
+    const { mask } = Credentials.of({ files: {}, secrets: {}, setupData: JSON.stringify({ [name]: value }) });
+    assert.equal(mask(`/${value}`), expected, name);
+  }
 });

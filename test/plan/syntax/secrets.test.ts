@@ -4,7 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { toDiagnostics } from "../../../node/plan/syntax/diagnostics.ts";
-import { isCredentialName, maskConnectionStrings, maskText, maskUrl } from "../../../node/plan/syntax/secrets.ts";
+import {
+  isCredentialName,
+  maskConnectionStrings,
+  maskName,
+  maskText,
+  maskUrl,
+} from "../../../node/plan/syntax/secrets.ts";
 import type { RequestStep } from "../../../node/plan/types.ts";
 import { forSeeds } from "../../support/random.ts";
 import { errorsOf, flow, plan } from "../plan-text.ts";
@@ -39,6 +45,37 @@ test("masking a URL replaces the values of credentials and nothing else", () => 
   assert.equal(maskUrl("/p?token={{ token }}&key="), "/p?token={{ token }}&key=");
   assert.equal(maskUrl("/login?next=/p?token=a"), "/login?next=/p?token=***");
   assert.equal(maskUrl("http://ada:pw@{{ host }}/"), "http://***@{{ host }}/");
+});
+
+test("a plain key is masked in a tag only if it looks random", () => {
+  for (const [name, expected = name] of [
+    ["/search?key=a"],
+    ["http://shop.test/search?key=red%20shoes&project_key=shop"],
+    ["/maps?key=AIza4f9a1c77e2", "/maps?key=***"],
+    ["/maps?api_key=a", "/maps?api_key=***"],
+  ])
+    assert.equal(maskName(name!), expected);
+});
+
+test("a plan's own credentials are masked in the names of its steps and checks, which stay apart", () => {
+  const [a, b] = ["4f9a1c77e2b0", "7c2e9b11d4a8"];
+  const headers = { Authorization: `Bearer ${a}`, "X-Api-Key": b };
+  const expect = { that: [`"${a}" != ""`, `"${b}" != ""`] };
+  for (const [steps, expected] of [
+    [
+      [{ get: `/hooks/${a}`, headers }, { get: `/hooks/${b}` }],
+      ["GET /hooks/***", "GET /hooks/*** #2"],
+    ],
+    [[{ get: "/", name: `as ${a}`, headers, expect }], ["as ***", 'as ***: "***" != ""', 'as ***: "***" != "" #2']],
+  ]) {
+    const parsed = parsePlan(flow(...steps!));
+    assert.ok(parsed.ok, JSON.stringify(parsed));
+    const named = (parsed.plan.scenarios[0]!.flow as RequestStep[]).flatMap((step) => [step, ...step.checks]);
+    assert.deepEqual(
+      named.map(({ name }) => name),
+      expected,
+    );
+  }
 });
 
 test("the names of checks show no credentials", () => {

@@ -3,10 +3,11 @@
 import { createHash } from "node:crypto";
 import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
 import { optionsOfPackages, type PackageBundle } from "../../../../engine/javascript/package-bundle.ts";
-import { maskOf } from "../../../../plan/credentials/mask.ts";
+import { type Mask, maskOf } from "../../../../plan/credentials/mask.ts";
 import { credentialsOfFiles, credentialsOfPlan } from "../../../../plan/credentials/sources.ts";
 import type { BlobRef, CustomMetricType } from "../../../../plan/types.ts";
 import type { Warn } from "./combine.ts";
+import { withMaskedTags } from "./masked-tags.ts";
 import { type OwnOptions, withStartAfter } from "./own-options.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
 import { tlsOf } from "./tls.ts";
@@ -45,7 +46,7 @@ const PHASE_TIMEOUT = "1m";
 /** The document has undefined entries, which JSON.stringify is meant to drop. @throws OptionError */
 export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   const { name, env, own, functions, metrics } = parts;
-  const options = withMaskedSelectors(parts);
+  const options = withMaskedTags(parts.options, maskOfScript(parts));
   const files = new Map<string, BlobRef>();
   const blobs = new Map<string, Uint8Array>();
   const addFile = (key: string, content: string | Uint8Array): string => {
@@ -86,14 +87,14 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   return { document, blobs };
 }
 
-/** A script can put a credential into a threshold's selector. The tags that it records will have that masked. */
-function withMaskedSelectors({ options, env, opened }: ScriptParts): Readonly<Entries> {
-  const entries = Object.entries((options.thresholds ?? {}) as Record<string, unknown[]>);
-  if (!entries.some(([selector]) => selector.includes("{"))) return options;
-  const mask = maskOf([], [credentialsOfPlan({ env }), ...credentialsOfFiles(opened).values()].flat());
-  const bySelector = Map.groupBy(entries, ([selector]) => selector.replace(/\{.*/s, (tags) => mask(tags)));
-  const thresholds = Array.from(bySelector, ([selector, same]) => [selector, same.flatMap(([, list]) => list)]);
-  return { ...options, thresholds: Object.fromEntries(thresholds) };
+/** The files are searched only if the options have a tag to mask. */
+function maskOfScript({ options, env, opened }: ScriptParts): Mask {
+  let mask: Mask | undefined;
+  const credentials = () => [
+    credentialsOfPlan({ env, scenarios: options.scenarios }),
+    ...credentialsOfFiles(opened).values(),
+  ];
+  return (text) => (mask ??= maskOf([], credentials().flat()))(text);
 }
 
 function selectsScenario(thresholds: Entries = {}): boolean {

@@ -13,6 +13,7 @@ import { describeRefusal, type Refusal } from "../../../../net/guard.ts";
 import { subMetricsOf } from "../../../../plan/sub-metrics.ts";
 import type { Plan, Protocol, Scenario } from "../../../../plan/types.ts";
 import type { Driver } from "../../../../protocols/contract/driver.ts";
+import { maskedSelectionsOf } from "../../plan/masked-selections.ts";
 import type { Script } from "./script.ts";
 import { type TagSet, TagTable } from "./tags.ts";
 
@@ -37,7 +38,7 @@ export class Scope {
   /** `name` is that of the exported function that the VUs call. */
   constructor(script: Script, plan: Plan, context: SessionContext, scenario: Scenario | null, name: string) {
     const { series } = context.arena;
-    const table = new TagTable(context, subMetricsOf(plan), script.source.bundle.code);
+    const table = new TagTable(context, subMetricsOf(plan), script.source.bundle.code, maskedSelectionsOf(plan));
     const own = scenario === null ? {} : { ...scenario.tags, scenario: scenario.name };
     this.script = script;
     this.plan = plan;

@@ -11,6 +11,7 @@ import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/se
 import { TagValues } from "../../../../metrics/series/tag-values.ts";
 import { maskName } from "../../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../../plan/types.ts";
+import { keptApart, type MaskedSelection, selectedAs } from "../../plan/masked-selections.ts";
 import { MAX_TAG_SETS } from "./limits.ts";
 
 /** Holds the sets of tags of one scenario in one thread. */
@@ -18,6 +19,7 @@ export class TagTable {
   readonly recorder: Recorder;
   readonly observer: Observer | null;
   readonly #code: string;
+  readonly #masked: readonly MaskedSelection[];
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
   readonly #values = new TagValues();
@@ -30,10 +32,12 @@ export class TagTable {
     { arena, observer }: SessionContext,
     thresholds: readonly Pick<Threshold, "metric" | "tags">[],
     code: string,
+    masked: readonly MaskedSelection[],
   ) {
     this.recorder = arena.series;
     this.observer = observer;
     this.#code = code;
+    this.#masked = masked;
     const selecting = thresholds.filter(({ tags }) => Object.keys(tags).some((name) => name !== "scenario"));
     this.#metricsByAllTags = new Set(selecting.map(({ metric }) => metric));
     for (const [name, value] of thresholds.flatMap(({ tags }) => selectedTags(tags)))
@@ -72,17 +76,21 @@ export class TagTable {
    * appears in the script's source. All agents agree on these values, and the script's size bounds their number.
    */
   isReserved(name: string, value: string): boolean {
-    if (this.#selected.get(name)?.has(value) === true) return true;
-    if (name === "name") return this.#selected.get("url")?.has(value) === true;
+    if (this.#isSelected(name, selectedAs(this.#masked, value) ?? value)) return true;
     if (name !== "check" && name !== "group") return false;
     return value.split("::").every((part) => /^(?:setup|teardown)$/.test(part) || this.#code.includes(part));
   }
 
+  #isSelected(name: string, value: string): boolean {
+    return this.#selected.get(name)?.has(value) === true || (name === "name" && this.#isSelected("url", value));
+  }
+
   tagOf(name: string, value: string): Tag {
-    // The plan has masked the credentials in its thresholds, so the masked value is the one that they select.
+    const selected = selectedAs(this.#masked, value) ?? value;
+    if (this.#isSelected(name, selected)) return { name, value: selected, isReserved: true };
     const known = this.recorder.mask(value);
-    const selected = [value, known].find((each) => this.isReserved(name, each));
-    return { name, value: selected ?? maskName(known), isReserved: selected !== undefined };
+    const isReserved = this.isReserved(name, value) || (known !== value && this.#isSelected(name, known));
+    return { name, value: keptApart(this.#masked, isReserved ? known : maskName(known)), isReserved };
   }
 
   /** Returns the tags of a request that has no `name`. Its URL is its name until there are too many URLs. */

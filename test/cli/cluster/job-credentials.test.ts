@@ -1,0 +1,50 @@
+// Tests that `job` refuses what is certainly a credential, and nothing else.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkNoCredentials, filesWithCredentials } from "../../../node/cli/cluster/job-credentials.ts";
+
+const TOKEN = "4f9a1c77e2b04d5f";
+
+test("a file is kept out of the ConfigMap only if it certainly has a credential", () => {
+  for (const [path, text, isRefused] of [
+    ["a.yaml", 'capture:\n  token: { json: $.access_token }\nauth:\n  bearer: "{{ token }}"\n', false],
+    ["a.js", "get('http://shop.test/a?token='+__ENV.TOKEN+'&x=1')", false],
+    ["a.js", "get('/', {credentials:'same-origin', auth: 'digest'})", false],
+    ["a.js", "const passwordResetPage = 'reset-password', password = '#password', token = 'access_token';", false],
+    ["a.py", '{"Authorization": "Bearer {}".format(t)}; f"http://shop.test/me?token={self.access_token}"', false],
+    ["a.js", "new RegExp('token=([a-z0-9]+)')", false],
+    ["en.json", '{"password": "Password"}', false],
+    [".env", "AUTH=basic\nPASSWORD_MIN=8\n", false],
+    ["a.yaml", `auth: { bearer: ${TOKEN} }\n`, true],
+    ["a.yaml", "json: { user: ann, password: sunshine }\n", true],
+    ["tokens.txt", `${TOKEN}\n`, true],
+    ["a.js", `post('/login', 'grant_type=client_credentials&client_secret=${TOKEN}')`, true],
+    ["a.js", `get('/', {headers: {"Authorization": "Bearer ${TOKEN}"}})`, true],
+    ["a.ts", `const API_TOKEN: string = '${TOKEN}';`, true],
+    ["a.js", `const password = __ENV.PW_ADMIN || '${TOKEN}';`, true],
+    ["a.py", `os.environ.get("TOKEN", "${TOKEN}")`, true],
+    ["a.js", "post('/login', {user:'admin',password:'Mksunshine'})", true],
+    ["users.csv", "user,password\nann,password\n", true],
+  ]) {
+    const found = filesWithCredentials(new Map([[path, Buffer.from(text)]]), { plan: {}, blobs: new Map() });
+    assert.deepEqual(found, isRefused ? [path] : [], text);
+  }
+});
+
+test("an argument or a patch is refused only if it certainly has a credential", () => {
+  const withEnv = (variable) => ({ patch: { spec: { containers: [{ name: "publish", env: [variable] }] } } });
+  for (const [job, isRefused] of [
+    [{ args: ["--env=AUTH=1", "--env=AUTH=basic", "--env=PASSWORD_MIN=8"] }, false],
+    [{ patch: { spec: { tolerations: [{ key: "karpenter.k8s.aws/instance-family" }] } } }, false],
+    [withEnv({ name: "TOKEN", valueFrom: { secretKeyRef: { name: "shop", key: "oauth2-client-secret" } } }), false],
+    [withEnv({ name: "TOKEN", value: TOKEN }), true],
+    [{ args: ["--env=DB_PASSWORD=admin"] }, true],
+    [{ args: ["--env=AUTH=ann:pw"] }, true],
+    [{ args: [`--env=AUTH=${TOKEN}`] }, true],
+  ]) {
+    const check = () => checkNoCredentials({ name: "a", namespace: "b", args: [], ...job }, []);
+    if (isRefused) assert.throws(check, { code: "USAGE" }, JSON.stringify(job));
+    else check();
+  }
+});
