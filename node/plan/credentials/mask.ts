@@ -161,7 +161,7 @@ function escapesOf(value: string): string[] {
   const html = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
   const form = new URLSearchParams({ "": value }).toString().slice(1);
   const nested = JSON.stringify(json).slice(1, -1);
-  const encoded = [encodeURIComponent(value.toWellFormed()), form];
+  const encoded = [encodeURIComponent(value.toWellFormed()), encodeURI(value.toWellFormed()), form];
   // A target that puts the request's URL into a redirect or a link encodes it once more.
   return [json, nested, json.replaceAll("/", "\\/"), html, ...encoded, ...encoded.map(encodeURIComponent), ...parts];
 }

@@ -32,17 +32,24 @@ export function leaksIn(outputs, credentials) {
 }
 
 export function filesIn(folder, isWanted = () => true) {
-  const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const paths = entries.map(({ parentPath, name }) => join(parentPath, name)).filter(isWanted);
+  const paths = pathsIn(folder).filter(isWanted);
+  const contentOf = (path) => unlessGone(() => readFileSync(path), "");
   return Object.fromEntries(paths.map((path) => [relative(join(folder, ".."), path), contentOf(path)]));
 }
 
-/** An agent may rename a file between the listing and the reading. */
-function contentOf(path) {
+function pathsIn(folder) {
+  return unlessGone(() => readdirSync(folder, { withFileTypes: true }), []).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    return entry.isDirectory() ? pathsIn(path) : entry.isFile() ? [path] : [];
+  });
+}
+
+/** An agent may rename a file or remove a folder between the listing and the reading. */
+function unlessGone(read, otherwise) {
   try {
-    return readFileSync(path);
+    return read();
   } catch (error) {
     if (error.code !== "ENOENT") throw error;
-    return "";
+    return otherwise;
   }
 }

@@ -96,6 +96,6 @@ test("a setup's value under any name of a credential is masked from 8 characters
     ["password", "admin", "/admin"],
   ]) {
     const { mask } = Credentials.of({ files: {}, secrets: {}, setupData: JSON.stringify({ [name]: value }) });
-    assert.equal(mask(`/${value}`), expected, name);
+    for (const form of [value, encodeURI(value)]) assert.equal(mask(`/${form}`), expected, name);
   }
 });
