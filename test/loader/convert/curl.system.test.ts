@@ -30,8 +30,10 @@ describe("the plan of a curl command sends what curl sends", { skip: lacksCurl &
       const expected = await receivedFrom((url) =>
         promisify(execFile)("curl", ["-q", "--noproxy", "*", url + path, ...options]),
       );
+      // A redirect that is not followed fails a plan.
+      const code = path === "/moved" && !options.includes("-L") ? 99 : 0;
       assert.deepEqual(
-        await receivedFrom((url) => convertAndSend(["curl", url + path, ...options], SECRETS)),
+        await receivedFrom((url) => convertAndSend(["curl", url + path, ...options], SECRETS, code)),
         expected,
       );
     });

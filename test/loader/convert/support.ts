@@ -31,11 +31,11 @@ export async function receivedFrom(send) {
   }
 }
 
-export async function convertAndSend(args, secrets = {}) {
+export async function convertAndSend(args, secrets = {}, code = 0) {
   for (const [name, value] of Object.entries(secrets)) write(name, value);
   const converted = await runCli(["convert", ...args]);
   assert.equal(converted.code, 0, converted.err);
   const sent = await runCli(["debug", write("plan.yaml", converted.out), "--secrets-dir", folder]);
-  assert.equal(sent.code, 0, sent.out + sent.err);
+  assert.equal(sent.code, code, sent.out + sent.err);
   return { plan: parse(converted.out), notes: converted.err };
 }
