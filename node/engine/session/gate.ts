@@ -58,6 +58,13 @@ export class Gate {
     this.#wake();
   }
 
+  /** Forgets the waiters of a gate that will not open again, and returns their number. */
+  refuseAll(): number {
+    const { size } = this.#waiting;
+    this.#waiting.clear();
+    return size;
+  }
+
   /** Resumes at most `limit` waiters in arrival order. Returns true if waiters remain. */
   release(limit: number): boolean {
     let released = 0;

@@ -2,7 +2,7 @@
 
 import { FRESH_START_MS, LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
-import { allowedUntilMs } from "../../plan/schedule/allowance.ts";
+import { allowedUntilMs, LAST_RESPONSES_MS } from "../../plan/schedule/allowance.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
@@ -91,6 +91,8 @@ export class RunLoad {
   #endAtMs: number;
   /** The ceiling on the duration allows no request from this swarm time on. */
   #allowedUntilMs = Number.POSITIVE_INFINITY;
+  /** The number of iterations in flight that this ceiling has refused a request. */
+  #refused = 0;
   /** This holds a limiter once the swarm has a ceiling on the rate or the VUs, which an agent that joins may bring. */
   readonly #ceilings: { limiter: Limiter | null } = { limiter: null };
   #factors: RunUpdate["factors"];
@@ -199,14 +201,16 @@ export class RunLoad {
     if (nowMs >= this.#stop.interruptAtMs) this.#stop.acknowledge(this.#start.thread);
     if (this.#overload !== null && nowMs >= this.startAtMs) this.#watchOverload(this.#overload, nowMs);
     let more = false;
-    for (const { load, inFlight, meter, ownership, deal, span } of this.#parts) {
+    for (const part of this.#parts) {
+      const { load, inFlight, meter, ownership, deal, span } = part;
       ownership?.followLease();
       if (nowMs >= span.startMs && !this.#lapsed) deal?.();
       if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
-      if (nowMs >= span.hardEndMs && inFlight.size > 0) this.#endGracefulStop(inFlight, span);
+      if (nowMs >= span.hardEndMs && inFlight.size > 0) this.#endGracefulStop(part);
       if (this.#resources.isAborted && nowMs < span.endMs) continue;
       if (load.turn(nowMs, limit, lease)) more = true;
     }
+    if (nowMs >= this.#allowedUntilMs) this.#refuseRequests();
     this.#ceilings.limiter?.showBusy();
     if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
     if (this.#untimed.size > 0) this.#timeEnds(nowMs);
@@ -284,10 +288,26 @@ export class RunLoad {
     return swarmMs < this.#allowedUntilMs && this.#stop.allowsRequests(swarmMs);
   }
 
-  #endGracefulStop(inFlight: InFlight, { hardEndMs }: Span): void {
-    if (hardEndMs > this.#allowedUntilMs)
-      recordHeldBack(this.#arena.series, { kind: "duration", iterations: inFlight.size });
-    inFlight.interrupt(() => true);
+  /** The gate does not know whose requests wait, so the refused iterations are interrupted once no others are left. */
+  #refuseRequests(): void {
+    this.#countRefused(this.#gate.refuseAll());
+    if (this.#refused > 0 && this.#refused >= this.#busyVus()) this.interrupt();
+  }
+
+  #countRefused(count: number): void {
+    const iterations = Math.min(count, this.#busyVus() - this.#refused);
+    if (iterations <= 0) return;
+    this.#refused += iterations;
+    recordHeldBack(this.#arena.series, { kind: "duration", iterations });
+  }
+
+  /** An iteration also counts as refused if the ceiling has shortened its graceful stop, because it may have more to send. */
+  #endGracefulStop(part: Part): void {
+    const { endMs, hardEndMs } = part.span;
+    const { gracefulStopMs } = this.#timed.scenarios[this.#parts.indexOf(part)]!;
+    const isCut = Math.round(hardEndMs - this.#allowedUntilMs) >= LAST_RESPONSES_MS && hardEndMs < endMs + gracefulStopMs;
+    if (isCut) this.#countRefused(part.inFlight.size);
+    part.inFlight.interrupt(() => true);
   }
 
   /** Gives a scenario its executor, now that the swarm has agreed on its start. */

@@ -6,7 +6,7 @@ import type { OpenCounts } from "../../budget/open-count.ts";
 import { returnFreedMemory } from "../../common/own-memory.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
-import { allowedUntilMs } from "../../plan/schedule/allowance.ts";
+import { allowedUntilMs, LAST_RESPONSES_MS } from "../../plan/schedule/allowance.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
@@ -69,12 +69,6 @@ const REPORT_SPREAD_MS = 900;
  * thread's utilization in a shorter period is not meaningful.
  */
 const MIN_DIAGNOSED_MS = 500;
-
-/**
- * Iterations are interrupted this long after the ceiling on the duration, and start no request in that time. With less, a
- * test that lasts exactly as long as it may would lose its last responses.
- */
-const LAST_RESPONSES_MS = 1000;
 
 /** The state of one run in one load thread. */
 interface Part {

@@ -24,6 +24,12 @@ export function allowedUntilMs(run: { readonly startAtMs: number; readonly allow
   return run.startAtMs + (run.allowed?.duration ?? Number.POSITIVE_INFINITY);
 }
 
+/**
+ * Iterations may go on for this long after that time, to get their responses and to sleep. With less than the default
+ * graceful stop, a test that lasts exactly as long as it may would lose its last iterations.
+ */
+export const LAST_RESPONSES_MS = 30_000;
+
 /** What an agent knows of its run at `elapsedMs` after the start. */
 export interface Moment {
   readonly plan: Plan;

@@ -17,13 +17,15 @@ from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING, Defaul
 MAX_STARTS = 4096
 #: The user whose turn is next looks at this interval whether this process's part of the rate has changed.
 POLL_SECONDS = 0.05
+#: Tasks may go on for this long after the ceiling on the duration, as in plan/schedule/allowance.ts.
+LAST_RESPONSES_SECONDS = 30
 
 
 class Ceilings:
     def __init__(self, on_waited: Callable[[float], None]) -> None:
         #: No request of a task starts after this time.
         self.until = math.inf
-        #: The number of tasks that were still running then.
+        #: The number of tasks that were refused a request after it.
         self.cut_short = 0
         self._on_waited = on_waited
         self._rate = math.inf
@@ -85,18 +87,22 @@ class Ceilings:
     def _paced(self, execute: Any) -> Any:
         def paced(task_set: Any, task: Any) -> None:
             user = task_set.user
-            if user in self._admitted:
-                # A nested TaskSet is a class, and only its own tasks count.
-                if not isinstance(task, type):
-                    self._admitted.remove(user)
-            elif not isinstance(task, type) and (self._turn.locked() or not self._take_start()):
+            if user not in self._admitted and (self._turn.locked() or not self._take_start()):
                 if user._state == LOCUST_STATE_STOPPING:
                     raise StopUser
                 # In this state, a stop ends the user at once.
                 state, user._state = user._state, LOCUST_STATE_WAITING
                 self._wait()
                 user._state = state
-            execute(task_set, task)
+            if not isinstance(task, type):
+                self._admitted.discard(user)
+                return execute(task_set, task)
+            # A nested TaskSet is a class. Its `on_start` and its first task count as one start.
+            self._admitted.add(user)
+            try:
+                execute(task_set, task)
+            finally:
+                self._admitted.discard(user)
 
         return paced
 

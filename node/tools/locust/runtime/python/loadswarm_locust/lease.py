@@ -16,10 +16,12 @@ from locust.clients import HttpSession
 
 
 class Lease:
-    def __init__(self, is_needed_by: Callable[[Any], bool]) -> None:
+    def __init__(self, is_needed_by: Callable[[Any], bool], on_exempt: Callable[[], None]) -> None:
+        """`on_exempt` is called before a greenlet sends without a lease, and may raise an exception to prevent it."""
         #: The greenlets that wait for a renewal.
         self.waiting: set[Any] = set()
         self._is_needed_by = is_needed_by
+        self._on_exempt = on_exempt
         self._until = -math.inf
         self._changed = Event()
 
@@ -55,6 +57,11 @@ class Lease:
             finally:
                 self.waiting.discard(current)
 
+    def wait_to_send(self) -> None:
+        self.wait()
+        if not self.is_valid():
+            self._on_exempt()
+
     def _wait_before(self, owner: Any, name: str) -> None:
         method = getattr(owner, name)
 
@@ -62,7 +69,7 @@ class Lease:
         def leased(*args: Any, **kwargs: Any) -> Any:
             # A request that has begun may finish, because the wait would count as the target's time.
             if monotonic() >= self._until and not _is_nested(sys._getframe()):
-                self.wait()
+                self.wait_to_send()
             return method(*args, **kwargs)
 
         setattr(owner, name, leased)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import math
+import sys
 from time import monotonic, perf_counter
 from typing import Any
 
@@ -16,7 +18,7 @@ from locust.stats import StatsError
 from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING
 
 from . import pipe
-from .ceilings import Ceilings
+from .ceilings import LAST_RESPONSES_SECONDS, Ceilings
 from .lease import Lease
 from .results import Results
 
@@ -25,6 +27,9 @@ REQUEST_GRACE_SECONDS = 0.5
 
 #: Users send a heartbeat at this interval, because blocking clients can delay results while requests continue.
 ALIVE_SECONDS = 1
+
+#: A user that is refused a request first sleeps this long, so that a loop that catches every exception blocks no other.
+REFUSAL_SECONDS = 0.01
 
 logger = logging.getLogger("locust.runners")
 
@@ -51,6 +56,23 @@ def _status_of(holder: Any) -> int:
     return status if isinstance(status, int) and 0 <= status < 1000 else 0
 
 
+def _name_on_stop(user: Any) -> None:
+    """Makes `on_stop` show by that name on the stack, even if the locustfile has defined it under another."""
+    own = user.on_stop
+
+    def on_stop() -> None:
+        own()
+
+    user.on_stop = on_stop
+
+
+def _is_in_on_stop(greenlet: Any) -> bool:
+    frame = sys._getframe() if greenlet is getcurrent() else greenlet.gr_frame
+    while frame is not None and frame.f_code.co_name != "on_stop":
+        frame = frame.f_back
+    return frame is not None
+
+
 class Users:
     def __init__(self, environment: Any, results: Results) -> None:
         self._environment = environment
@@ -69,11 +91,13 @@ class Users:
         self._throwing: set[Any] = set()
         #: These greenlets end as soon as they have recorded a request.
         self._finishing: set[Any] = set()
+        #: The stopped users that still have time to finish their task.
+        self._in_grace: set[Any] = set()
         self._leaving: set[Any] = set()
         self._own: set[Any] = set()
         self._stopping = Group()
         self._alive_at = 0.0
-        self.lease = Lease(self._needs_lease)
+        self.lease = Lease(self._needs_lease, self._refuse_after_ceiling)
         self.lease.install()
         self.ceilings = Ceilings(self._leave_out_of_iteration)
         self._listen()
@@ -90,10 +114,22 @@ class Users:
         user = self._user_of(greenlet)
         return user is not None and (user not in self.ending or self.ending[user] in self.moving)
 
+    def _refuse_after_ceiling(self) -> None:
+        """After the ceiling on the duration, a stopped user may send only in `on_stop`."""
+        user = self._user_of(getcurrent())
+        if user is None or monotonic() < self.ceilings.until or _is_in_on_stop(user):
+            return
+        if user in self._in_grace:
+            self._in_grace.remove(user)
+            self.ceilings.cut_short += 1
+        self._count_interrupted(user)
+        gevent.sleep(REFUSAL_SECONDS)
+        raise GreenletExit
+
     def _listen(self) -> None:
         events, results, finishing, since = self._environment.events, self._results, self._finishing, self._since
         stalls = results.stalls
-        wait_for_lease = self.lease.wait
+        wait_for_lease, wait_to_send = self.lease.wait, self.lease.wait_to_send
 
         def on_request(
             request_type: Any,
@@ -119,8 +155,11 @@ class Users:
                 stalls.on_request(now, response_time)
             if now > self._alive_at:
                 self._say_alive()
-            # A client that is written in C can wait nowhere else within a task.
-            wait_for_lease()
+            # A client that is written in C can wait nowhere else within a task. Locust's own clients give a URL.
+            if url is None:
+                wait_to_send()
+            else:
+                wait_for_lease()
 
         def on_failure(exception: Any, **rest: Any) -> None:
             on_request(exception=exception or repr(exception), **rest)
@@ -194,6 +233,8 @@ class Users:
         try:
             user = user_class(self._environment)
             self.ceilings.pace_start(user)
+            if self.ceilings.until < math.inf:
+                _name_on_stop(user)
             user.start(self._environment.runner.user_greenlets)
         except Exception as error:
             self._results.exception(error, error.__traceback__)
@@ -211,6 +252,7 @@ class Users:
         if (number := self.ending.pop(greenlet, None)) is not None:
             self.moving.pop(number, None)
             self.has_ended.set()
+        self._in_grace.discard(greenlet)
         self._leaving.discard(greenlet)
         self._finishing.discard(greenlet)
         self._throwing.discard(greenlet)
@@ -224,7 +266,7 @@ class Users:
         """Stops users without blocking. As in Locust, a user gets the timeout for its task, then runs `on_stop`."""
         if not numbers:
             return
-        # The lease also ends at the ceiling on the duration, where `_cut_short_after` must count the tasks.
+        # The lease also ends at the ceiling on the duration, but a task that needs no further request may then finish.
         if not self.lease.is_valid() and monotonic() < self.ceilings.until:
             timeout_seconds = 0
         busy = []
@@ -242,6 +284,7 @@ class Users:
             if timeout_seconds > 0:
                 user._state = LOCUST_STATE_STOPPING
         if busy and timeout_seconds > 0:
+            self._in_grace.update(busy)
             self._stopping.spawn(self._cut_short_after, busy, timeout_seconds)
         else:
             self._cut_short(busy)
@@ -264,13 +307,14 @@ class Users:
         raise GreenletExit
 
     def _cut_short_after(self, greenlets: list[Any], seconds: float) -> None:
-        allowed_seconds = max(0, self.ceilings.until - monotonic())
+        allowed_seconds = max(0, self.ceilings.until + LAST_RESPONSES_SECONDS - monotonic())
         gevent.joinall(greenlets, timeout=min(seconds, allowed_seconds))
         if late := [each for each in greenlets if not each.dead]:
             if allowed_seconds < seconds:
-                self.ceilings.cut_short += len(late)
+                self.ceilings.cut_short += len(self._in_grace.intersection(late))
             else:
                 logger.info("Not all users finished their tasks in %s seconds. Stopping them...", seconds)
+            self._in_grace.difference_update(late)
             self._cut_short(late)
 
     def _cut_short(self, greenlets: list[Any]) -> None:
@@ -295,9 +339,12 @@ class Users:
             self._results.cut_off(greenlet)
             self._interrupt(greenlet)
 
-    def _interrupt(self, greenlet: Any) -> None:
+    def _count_interrupted(self, greenlet: Any) -> None:
         if self._since.pop(greenlet, None) is not None:
             self._results.interrupted += 1
+
+    def _interrupt(self, greenlet: Any) -> None:
+        self._count_interrupted(greenlet)
         greenlet.kill(block=False)
 
     def join(self) -> None:
