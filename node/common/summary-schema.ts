@@ -589,9 +589,9 @@ export const SUMMARY = v.object({
       ceiling: flag,
     }),
   ),
-  /** The lowest `--allow-rate` of the agents, and one agent that has it. It is present only if the plan does not fix the rate. */
+  /** Only summaries before 0.11 have this: the lowest `--allow-rate` of the agents, and one agent that has it. */
   rateCeiling: optional(v.object({ limit: amount, agent: v.string() })),
-  /** What each ceiling has cost in waits and in whole iterations. */
+  /** What each ceiling has cost. `missedIterations` is estimated from the waits. */
   heldBack: optional(
     v.array(
       v.object({
@@ -599,6 +599,7 @@ export const SUMMARY = v.object({
         limit: amount,
         agent: v.string(),
         vuSeconds: amount,
+        missedIterations: amount,
         iterations: amount,
       }),
     ),

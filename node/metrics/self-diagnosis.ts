@@ -45,6 +45,9 @@ const MAX_STALL_MISSES = 4;
 /** `MAX_STALL_MISSES` applies only if the misses are at most this fraction of the run's scheduled iterations. */
 const MAX_STALL_FRACTION = 0.2;
 
+/** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
+export const MAX_MISSED_FRACTION = 0.01;
+
 /**
  * Returns true if a run missed more than the `tolerated` fraction of its scheduled iterations. A few misses are always
  * tolerated if they are a small part of the run.

@@ -32,6 +32,8 @@ export interface Traits {
   readonly mayEndEarly?: boolean;
   /** The scenarios may depend on running in the same process, so the places of each begin at 0. */
   readonly sharesPlaces?: boolean;
+  /** Shared iterations are arrivals whose times only the test knows, so their VUs are not all busy at once. */
+  readonly hasArrivalsAsIterations?: true;
   /** The load cannot be scaled during the run. */
   readonly hasFixedLoad?: true;
 }

@@ -5,20 +5,26 @@ import { it } from "node:test";
 import { littleHeldBack, muchHeldBack } from "../../node/summary/judging/held-back.ts";
 
 const iterations = { scheduled: 1000, completed: 1000 };
-const held = (kind, vuSeconds, count = 0) => ({ kind, limit: 1000, agent: "a", vuSeconds, iterations: count });
+const held = (kind, missedIterations, count = 0) => {
+  return { kind, limit: 1000, agent: "a", vuSeconds: 500, missedIterations, iterations: count };
+};
 
-// The iterations of each run have taken 99 s in all.
-for (const [name, heldBack, expected, plannedSeconds] of [
+for (const [name, heldBack, expected] of [
   ["nothing", undefined, [0, 0]],
-  ["waits of 1 % of the VUs' time", [held("rate", 1)], [0, 1]],
-  ["longer waits", [held("rate", 1.1)], [1, 0]],
-  ["the same waits of VUs that were idle otherwise", [held("rate", 1.1)], [0, 1], 200],
+  ["long waits that have cost no iteration", [held("rate", 0)], [0, 1]],
+  ["waits that have cost 1 % of the iterations", [held("rate", 10)], [0, 1]],
+  ["waits that have cost more", [held("rate", 11)], [1, 0]],
   ["1 % of the iterations", [held("duration", 0, 10)], [0, 1]],
   ["more iterations", [held("vus", 0, 11)], [1, 0]],
-  ["two ceilings that together take too much", [held("rate", 0.6), held("duration", 0, 6)], [2, 0]],
+  ["two ceilings that together take too much", [held("rate", 6), held("duration", 0, 6)], [2, 0]],
 ])
   it(`judges ${name}`, () => {
-    const scenarios = { one: { iterations, iteration_duration: { avg: 99 } } };
-    const summary = { heldBack, iterations, scenarios, vuTime: plannedSeconds && { plannedSeconds } };
+    const summary = { heldBack, iterations, scenarios: { one: {} } };
     assert.deepEqual([muchHeldBack(summary).length, littleHeldBack(summary).length], expected);
   });
+
+it("names gracefulStop only if scenarios may overlap", () => {
+  const textOf = (scenarios) => muchHeldBack({ heldBack: [held("vus", 50)], iterations, scenarios })[0].text;
+  assert.match(textOf({ one: {}, two: {} }), /gracefulStop/);
+  assert.doesNotMatch(textOf({ one: {} }), /gracefulStop/);
+});

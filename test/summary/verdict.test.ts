@@ -116,7 +116,9 @@ const CASES = [
   [saturatedFor(5), 0, "PASSED: 2 thresholds held; the generator was overloaded"],
   [saturatedFor(6), 111, "INCOMPLETE: the generator was overloaded, so its VUs sent less than they should"],
   [
-    healthy({ heldBack: [{ kind: "rate", limit: 20, agent: "a", vuSeconds: 1e12, iterations: 0 }] }),
+    healthy({
+      heldBack: [{ kind: "rate", limit: 20, agent: "a", vuSeconds: 1, missedIterations: 1e12, iterations: 0 }],
+    }),
     111,
     "INCOMPLETE: --allow-rate 20 held back 99.99% of the load",
   ],

@@ -1,6 +1,7 @@
 // Decides whether a step of a breakpoint search passed, and builds the JSON result (`loadswarm.breakpoint/1`).
 
 import type { MovedSeries, Summary, ThresholdResult } from "../../core/summary-type.ts";
+import { MAX_MISSED_FRACTION } from "../../metrics/self-diagnosis.ts";
 import { peakAgents } from "../../summary/agents.ts";
 import { ownDelayMs, sharedPauses } from "../../summary/comparing/busy-machine.ts";
 import { movedSeries } from "../../summary/comparing/moved.ts";
@@ -9,7 +10,7 @@ import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
 import { hasThresholdOn } from "../../summary/judging/counts.ts";
 import { isHeldUpByTarget } from "../../summary/judging/happened.ts";
-import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
+import { whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { MIN_EXPLAINED_FRACTION } from "../../summary/judging/own-delay.ts";
 import { endedIterations } from "../../summary/judging/unserved.ts";
 import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";

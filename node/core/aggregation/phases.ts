@@ -3,7 +3,6 @@
 import { MAX_REFUSALS, type Unready } from "../../metrics/results.ts";
 import { QUERIES_ENDED } from "../../metrics/series/observed.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { hasUnknownRate } from "../../plan/schedule/ceilings.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
@@ -18,10 +17,7 @@ import { heldBackOf } from "./held-back.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
-type Phases = Pick<
-  Summary,
-  "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "rateCeiling" | "heldBack"
->;
+type Phases = Pick<Summary, "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready" | "heldBack">;
 
 /** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown and the queries have ended. */
 export function phasesOf(
@@ -34,11 +30,9 @@ export function phasesOf(
   const { startAtMs, lineage, setup, teardown, abort } = run.control;
   const nameOf = (id: MemberId): string => members.nameOf(id);
   const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
-  const rate = run.control.ceilings?.find(({ kind }) => kind === "rate");
   const ofAnyRun = {
     ...(abort && { abort: abort.cause === "ceiling" ? { ...abort, ceiling: true as const } : abort }),
     ...(unready.length > 0 && { unready }),
-    ...(rate && hasUnknownRate(run.spec.plan) && { rateCeiling: { limit: rate.limit, agent: rate.agent } }),
     ...heldBackOf(run, merged),
   };
   const isLoadOver = hasEnded(loadState);

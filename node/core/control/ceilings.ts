@@ -4,6 +4,7 @@
 // if its plan or its length passes one. The engines hold back the load that the plan does not show
 // (plan/schedule/allowance.ts).
 
+import { MAX_MISSED_FRACTION } from "../../metrics/self-diagnosis.ts";
 import { type Ceiling, ceilingText, lowestOf, plannedExcesses } from "../../plan/schedule/ceilings.ts";
 import { NEVER } from "../limits.ts";
 import type { RunControl, RunId, RunRecord } from "../records.ts";
@@ -11,9 +12,6 @@ import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { agreedStartsOf, timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
-
-/** A run may miss this much of its load. With a lower value, runs that could still pass would be aborted. */
-const MAX_DROPPED_FRACTION = 0.01;
 
 export class Ceilings {
   readonly #own: readonly Ceiling[];
@@ -78,15 +76,15 @@ export function mayLackVus({ spec, control }: RunRecord): boolean {
 
 /** Returns the abort of a run that can no longer pass, because that ceiling has dropped so much of it. Otherwise returns null. */
 export function abortForVus(summary: Summary, nowMs: number): Partial<RunControl> | null {
-  const { heldBack, iterations, durationSeconds, plannedSeconds = durationSeconds } = summary;
+  const { heldBack, agents, iterations, durationSeconds, plannedSeconds = durationSeconds } = summary;
   const held = heldBack?.find(({ kind }) => kind === "vus");
   if (held === undefined) return null;
   const planned = iterations.scheduled * Math.max(1, plannedSeconds / durationSeconds);
-  if (!(held.iterations > MAX_DROPPED_FRACTION * planned)) return null;
-  return abortedAt(
-    nowMs,
-    `the run needed more VUs than ${ceilingText(held)}, which dropped ${held.iterations} iterations`,
-  );
+  if (!(held.iterations > MAX_MISSED_FRACTION * planned)) return null;
+  // Not every arrival can be passed on, so other agents may have had VUs to spare.
+  const what = agents.reported > 1 ? "an agent needed more VUs than its part of" : "the run needed more VUs than";
+  const dropped = `${held.iterations} ${held.iterations === 1 ? "iteration" : "iterations"}`;
+  return abortedAt(nowMs, `${what} ${ceilingText(held)}, which dropped ${dropped}`);
 }
 
 function durationOf({ control }: RunRecord): Ceiling | undefined {

@@ -43,7 +43,8 @@ export class Passes {
     const run = this.#runs.get(pass.run);
     if (run === undefined || !chain.remembers(from)) return;
     const executor = run.spec.plan.scenarios[pass.scenario]?.executor ?? {};
-    if (turnsOf(run.spec.plan, pass.scenario) === null && !("hasStageTurns" in executor)) return;
+    const hasTurns = turnsOf(run.spec.plan, pass.scenario) !== null || "hasStageTurns" in executor;
+    if (!hasTurns && !("curve" in executor && run.control.ceilings?.some(({ kind }) => kind === "vus"))) return;
     if (pass.sequence <= (this.#heard.get(from) ?? 0)) return;
     for (const id of this.#heard.keys()) if (!chain.remembers(id)) this.#heard.delete(id);
     this.#heard.set(from, pass.sequence);

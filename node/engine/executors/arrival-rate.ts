@@ -86,6 +86,11 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #heldAtMs = Number.NEGATIVE_INFINITY;
   /** The arrivals of a stall need many VUs at once. Until this time, a wait for that ceiling is thus due to the generator. */
   #catchesUpUntilMs = Number.NEGATIVE_INFINITY;
+  /** When the latest arrival that has waited for a ceiling was due, and when the ceilings let it start. */
+  #latestAtMs = Number.NEGATIVE_INFINITY;
+  #releasedMs = Number.NEGATIVE_INFINITY;
+  /** True if an arrival has waited for the ceiling on the VUs since then. */
+  #hasLackedVu = false;
 
   /** The scenario's limit on VUs, and this thread's part of it unless `#vus` itself limits them. */
   #maxVUs = Number.POSITIVE_INFINITY;
@@ -262,7 +267,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
     // Right after a pause, VUs seem busy although their answers have come. A short wait lets the thread read those.
     const hasWaited = this.#nowMs - arrival.seenMs > ON_TIME_MS;
     // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
-    if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
+    if (isPassed && isExpired && arrival.atMs <= this.#heldAtMs) this.#dropAtCeiling(arrival);
+    else if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
     else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
     // If the VUs had run out before a stall, the arrivals of that stall count as `max_vus` too.
     else if (isExpired && arrival.isOverdue && vu !== "none" && this.#demand?.hasRunOut && !hasWaited) return false;
@@ -270,18 +276,44 @@ export class ArrivalRateLoad implements ScenarioLoad {
     else if (isExpired || vu === "none") this.#expire(arrival, vu, hasWaited);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
     else if (vu === "busy") this.#passOrDrop(arrival, true);
-    else if (!this.#isAdmitted(arrival, nowMs)) return false;
+    else if (this.#isTooSoon(arrival, nowMs)) return false;
+    else if (this.#options.ceilings?.limiter?.admitsArrival(nowMs) === false) return this.#passOrHold(arrival, nowMs);
     else if (hasRoom(worker)) this.#start(arrival, startMs, nowMs);
     else if (arrival.isOverdue) return false;
     else this.#drop("no_connection", arrival);
     return true;
   }
 
-  #isAdmitted({ isOverdue, seenMs }: Due, nowMs: number): boolean {
-    if (this.#options.ceilings?.limiter?.admitsArrival(nowMs) !== false) return true;
-    if (isOverdue) this.#catchesUpUntilMs = Math.max(this.#catchesUpUntilMs, seenMs + this.#limitMs);
-    if (nowMs > this.#catchesUpUntilMs) this.#heldAtMs = nowMs;
+  /** Passes on an arrival that finds this agent at its part of the ceiling on the VUs. Returns false if it must wait instead. */
+  #passOrHold(arrival: Due, nowMs: number): boolean {
+    if (arrival.isOverdue) this.#catchesUpUntilMs = Math.max(this.#catchesUpUntilMs, arrival.seenMs + this.#limitMs);
+    if (nowMs <= this.#catchesUpUntilMs) return false;
+    if (nowMs - arrival.atMs < this.#limitMs / 2 && this.#pass(arrival, true)) return true;
+    this.#heldAtMs = nowMs;
+    this.#hasLackedVu = true;
     return false;
+  }
+
+  /** The arrivals that have waited for that ceiling must not start all at once, or they would pass the one on the rate. */
+  #isTooSoon({ atMs }: Arrival, nowMs: number): boolean {
+    if (this.#releasedMs <= this.#latestAtMs || nowMs >= this.#releaseMsOf(atMs)) return false;
+    this.#heldAtMs = nowMs;
+    return true;
+  }
+
+  #releaseMsOf(atMs: number): number {
+    if (this.#releasedMs <= this.#latestAtMs) return atMs;
+    const gapMs = Math.max(0, atMs - this.#latestAtMs);
+    return Math.max(atMs, this.#releasedMs + gapMs / this.#options.ceilings!.limiter!.catchUpSpeed);
+  }
+
+  /** An arrival that starts late is missing only if the wait has moved it out of its scenario's time. */
+  #noteHeldStart(atMs: number, nowMs: number): void {
+    const missed = nowMs >= this.#endMs ? 1 : 0;
+    recordHeldBack(this.#options.arena.series, { kind: "vus", waitedMs: nowMs - atMs, missed });
+    this.#releasedMs = this.#hasLackedVu ? nowMs : this.#releaseMsOf(atMs);
+    this.#latestAtMs = Math.max(this.#latestAtMs, atMs);
+    this.#hasLackedVu = false;
   }
 
   #dropAtCeiling(arrival: Arrival): void {
@@ -354,7 +386,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#demand?.onStart(vu, nowMs - span.startMs, lateMs, isOverdue);
     // A wait for the ceiling is neither the generator's delay nor the target's.
     const wasHeld = atMs <= this.#heldAtMs;
-    if (wasHeld) recordHeldBack(arena.series, { kind: "vus", waitedMs: lateMs });
+    if (wasHeld) this.#noteHeldStart(atMs, nowMs);
     else if (lateMs > ON_TIME_MS) arena.madeUp(scenario, lateMs);
     if (lateMs > BEHIND_MS && !wasHeld) this.#countInSecond(PER_SECOND.behind, "", atMs);
     const intendedMs = lateMs > ON_TIME_MS || wasHeld ? null : clock.monotonicOf(atMs);
@@ -375,10 +407,14 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (this.#open > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
-  #pass({ k, from, passed = { k, passes: 0, busyVus: 0 } }: Due): boolean {
+  #pass({ k, from, passed = { k, passes: 0, busyVus: 0 } }: Due, isAtCeiling = false): boolean {
     const { arena, scenario, span } = this.#options;
     if (this.#nowMs >= this.#endMs - LAST_PASS_MS) return false;
-    if (!this.#overflow.pass(passed, from === "thread", this.#nowMs - span.startMs)) return false;
+    const elapsedMs = this.#nowMs - span.startMs;
+    const isPassed = isAtCeiling
+      ? this.#overflow.passAtCeiling(passed, elapsedMs)
+      : this.#overflow.pass(passed, from === "thread", elapsedMs);
+    if (!isPassed) return false;
     this.#open--;
     arena.passedOn(scenario);
     return true;
@@ -387,10 +423,12 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #passOrDrop(arrival: Due, mayPass: boolean): void {
     const { span, isOverloaded } = this.#options;
     const { atMs, passed } = arrival;
-    if (passed === undefined && !arrival.isOverdue) this.#demand!.hasRunOut = true;
+    // Without a limit of its own, a scenario passes arrivals on only at the ceiling.
+    if (this.#demand === null) return this.#dropAtCeiling(arrival);
+    if (passed === undefined && !arrival.isOverdue) this.#demand.hasRunOut = true;
     if (mayPass && this.#pass(arrival)) return;
     if (passed === undefined && this.#nowMs - atMs > ON_TIME_MS && isOverloaded()) return this.#drop("late", arrival);
-    const areToSpare = this.#demand!.areVusToSpare(this.#nowMs - span.startMs, this.#roundMsAt(atMs));
+    const areToSpare = this.#demand.areVusToSpare(this.#nowMs - span.startMs, this.#roundMsAt(atMs));
     this.#drop(areToSpare && this.#overflow.hasMissedVus(passed?.busyVus ?? 0) ? "vus_elsewhere" : "max_vus", arrival);
   }
 

@@ -6,6 +6,7 @@ import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
+import { HeldVus } from "./held-vus.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import { hasRoom, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
@@ -39,7 +40,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   readonly #ready = new Set<User>();
   readonly #paced: PacedUsers<User> | null;
   readonly #resume = (user: User): void => {
-    if (!user.isBusy && this.#users.get(user.vu) === user) this.#ready.add(user);
+    if (!user.isBusy && this.#users.get(user.vu) === user) this.#makeReady(user);
   };
   #starting = false;
   /** True if the thread's in-flight limit kept ready VUs from starting in the latest call of `turn`. */
@@ -48,6 +49,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #isLimited = false;
   /** True if a ceiling kept ready VUs from starting in the latest call of `turn`. */
   #isHeld = false;
+  /** The VUs have no planned end, so only a wait that is as long as a whole iteration counts. */
+  #heldVus: HeldVus<User> | undefined;
   /** `#unleasedMs` is the total time in which the agent was not allowed to send load. It is counted up to `#checkedMs`. */
   #unleasedMs = 0;
   #checkedMs = 0;
@@ -60,11 +63,17 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#paced = options.pacingMs === undefined ? null : new PacedUsers(options.pacingMs);
   }
 
+  /** This is undefined while the swarm has no ceiling on the rate or the VUs. */
+  get #held(): HeldVus<User> | undefined {
+    const { ceilings, arena, pacingMs } = this.#options;
+    return ceilings?.limiter ? (this.#heldVus ??= new HeldVus(arena.series, pacingMs)) : undefined;
+  }
+
   turn(nowMs: number, limit: number, lease: Lease): boolean {
-    const { ceilings, scenario } = this.#options;
+    this.#held?.advance(nowMs);
     this.#isHeld = false;
     const hasMore = this.#startReady(nowMs, limit, lease);
-    ceilings?.limiter?.noteWaiting(scenario, this.#isHeld ? this.#ready.size : 0, nowMs);
+    this.#held?.noteWaiting(this.#isHeld ? this.#ready.size : 0, this.#options.ceilings!.limiter!.heldBy);
     return hasMore;
   }
 
@@ -103,7 +112,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       if (this.#isHeld) return false;
       this.#ready.delete(user);
       if (this.#start(user, startMs)) continue;
-      this.#ready.add(user);
+      this.#makeReady(user);
       if (this.#options.executor.kind === "shared-iterations") break;
     }
     const isIdle = this.#ready.size === 0 && this.#options.inFlight.size === 0;
@@ -146,6 +155,11 @@ export class FixedIterationsLoad implements ScenarioLoad {
   /** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
   readonly #agentOwns = (stripe: Stripe, vu: number): boolean =>
     owns(stripe.within ?? stripe, (this.#table.pool.firstPlace ?? 0) + vu);
+
+  #makeReady(user: User): void {
+    this.#ready.add(user);
+    this.#held?.onReady(user);
+  }
 
   #isAdmitted(startMs: number): boolean {
     const { ceilings, clock } = this.#options;
@@ -212,6 +226,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     arena.take(scenario, Number.POSITIVE_INFINITY);
     this.#taken++;
     this.#paced?.onStart(user, clock.swarmOf(startMs));
+    this.#held?.onStart(user, clock.swarmOf(startMs));
     this.#starting = user.isBusy = true;
     inFlight.start(k, user.vu, null, () => this.#ended(user), startMs);
     this.#starting = false;
@@ -223,6 +238,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     user.isBusy = false;
+    this.#held?.onEnd(user, nowMs);
     if (nowMs >= this.#span.endMs) return;
     if (this.#table.threadOf(user.vu) !== this.#options.thread) {
       this.#users.delete(user.vu);
@@ -239,7 +255,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       return;
     }
     // Queue even a VU with no work left, so that the next call of `turn` can detect that the scenario has finished.
-    this.#ready.add(user);
+    this.#makeReady(user);
     if (!this.#starting) gate.wake();
   }
 

@@ -3,9 +3,7 @@
 //
 // The rate is limited by a sliding window. A token bucket would let twice the rate pass in a run's first second.
 
-import { type Allowed, type Moment, rateAllowance, vuAllowance } from "../../plan/schedule/allowance.ts";
-import { recordHeldBack } from "../recording/held-back.ts";
-import type { Recorder } from "../recording/recorder.ts";
+import { type Allowed, catchUpSpeed, type Moment, rateAllowance, vuAllowance } from "../../plan/schedule/allowance.ts";
 
 /** This many starts are remembered. Above that rate, the window is shorter than a second. */
 const MAX_STARTS = 4096;
@@ -17,7 +15,6 @@ export type HeldBy = "rate" | "vus";
 export interface LimiterOptions {
   readonly memory: SharedArrayBuffer;
   readonly thread: number;
-  readonly series: Recorder;
   readonly worker: { readonly starts: number };
   momentAt(nowMs: number): Moment;
   /** Returns the number of the run's iterations that are in flight in this thread. */
@@ -35,6 +32,8 @@ export class Limiter {
   allowed: Allowed = {};
   /** The ceiling that has refused the latest start. */
   heldBy: HeldBy = "rate";
+  /** Arrivals that have waited for a VU may start this many times as fast as they were due. */
+  catchUpSpeed = Number.POSITIVE_INFINITY;
   readonly #options: LimiterOptions;
   readonly #startsMs: Float64Array;
   readonly #started: Int32Array;
@@ -44,8 +43,6 @@ export class Limiter {
   #refreshedMs = Number.NEGATIVE_INFINITY;
   /** The thread's count of starts when the rate last admitted one. While it is unchanged, that start is still to be made. */
   #admittedAt = -1;
-  /** For each scenario, the VUs that have been waiting since its latest turn. */
-  readonly #waiting = new Map<number, { readonly vus: number; readonly sinceMs: number; readonly by: HeldBy }>();
 
   constructor(options: LimiterOptions) {
     const { memory } = options;
@@ -81,15 +78,6 @@ export class Limiter {
     Atomics.store(this.#busy, this.#options.thread, this.#options.busy() + more);
   }
 
-  /** Notes how many VUs of a scenario wait from now on, and records the time of those that have waited until now. */
-  noteWaiting(scenario: number, vus: number, nowMs: number): void {
-    const before = this.#waiting.get(scenario);
-    if (before !== undefined && nowMs > before.sinceMs)
-      recordHeldBack(this.#options.series, { kind: before.by, waitedMs: before.vus * (nowMs - before.sinceMs) });
-    if (vus > 0) this.#waiting.set(scenario, { vus, sinceMs: nowMs, by: this.heldBy });
-    else this.#waiting.delete(scenario);
-  }
-
   #refuse(by: HeldBy): false {
     this.heldBy = by;
     this.showBusy();
@@ -114,6 +102,7 @@ export class Limiter {
     const moment = this.#options.momentAt(nowMs);
     this.#refreshedMs = nowMs;
     this.#rate = rate === undefined ? Number.POSITIVE_INFINITY : rateAllowance(rate, moment);
+    if (rate !== undefined && vus !== undefined) this.catchUpSpeed = catchUpSpeed(rate, moment);
     this.#vus = vus === undefined ? Number.POSITIVE_INFINITY : vuAllowance(vus, moment);
   }
 }

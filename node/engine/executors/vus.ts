@@ -14,6 +14,7 @@ import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
 import { SecondCounter } from "../recording/second-counter.ts";
 import type { OnEnded } from "../session/runner.ts";
+import { HeldVus } from "./held-vus.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import {
   hasRoom,
@@ -110,6 +111,7 @@ export class VusLoad implements ScenarioLoad {
   #queued = 0;
   /** True if a ceiling kept the ready VUs from starting in the latest call of `turn`. */
   #isHeld = false;
+  #heldVus: HeldVus<User> | undefined;
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
@@ -129,13 +131,20 @@ export class VusLoad implements ScenarioLoad {
     return this.#waiting + refused;
   }
 
+  /** This is undefined while the swarm has no ceiling on the rate or the VUs. */
+  get #held(): HeldVus<User> | undefined {
+    const { ceilings, arena, pacingMs } = this.#options;
+    return ceilings?.limiter ? (this.#heldVus ??= new HeldVus(arena.series, pacingMs)) : undefined;
+  }
+
   turn(nowMs: number, limit: number): boolean {
     const { startMs, endMs } = this.#span;
     if (nowMs < startMs) return false;
     this.#recordQueue(Math.min(nowMs, endMs));
     const limiter = this.#options.ceilings?.limiter;
+    this.#held?.advance(Math.min(nowMs, endMs));
     if (nowMs >= endMs) {
-      limiter?.noteWaiting(this.#options.scenario, 0, endMs);
+      this.#held?.settle(endMs);
       // The end of the scenario does not extend the grace period of VUs that were ramped down.
       this.#interruptLeaving(nowMs);
       return false;
@@ -163,7 +172,7 @@ export class VusLoad implements ScenarioLoad {
       else this.#refused.delete(user);
     }
     this.#ready.splice(0, taken);
-    limiter?.noteWaiting(this.#options.scenario, this.#isHeld ? readyCount - taken : 0, nowMs);
+    this.#held?.noteWaiting(this.#isHeld ? readyCount - taken : 0, limiter!.heldBy);
     // If the loop ended for a reason other than the in-flight limit, VUs that were already waiting still count as
     // waiting, so they are not counted as newly blocked later.
     this.#countMissed(isFull ? readyCount - taken : Math.min(this.#waiting, readyCount - taken), nowMs);
@@ -261,8 +270,10 @@ export class VusLoad implements ScenarioLoad {
         user.leavesAtMs = Number.POSITIVE_INFINITY;
         if (!user.isBusy) this.#makeReady(user);
       }
+      const hasLost = moved || vus < this.#vus;
       this.#stripe = stripe;
       this.#vus = vus;
+      if (hasLost) this.#held?.settle(nowMs, ({ v }) => !this.#isOwned(v));
       for (const user of this.#ready) user.isReady = this.#isOwned(user.v);
       this.#ready = this.#ready.filter(({ isReady }) => isReady);
       this.#rampDown(nowMs);
@@ -316,6 +327,7 @@ export class VusLoad implements ScenarioLoad {
   #makeReady(user: User): void {
     if (user.isReady) return;
     user.isReady = true;
+    this.#held?.onReady(user);
     this.#ready.push(user);
   }
 
@@ -372,6 +384,7 @@ export class VusLoad implements ScenarioLoad {
     if (user.waitsForRow) this.#refused.delete(user);
     user.waitsForRow = false;
     this.#paced?.onStart(user, nowMs);
+    this.#held?.onStart(user, nowMs);
     user.lastTick = Math.max(tick, user.lastTick);
     user.isBusy = true;
     this.#starts++;
@@ -398,6 +411,7 @@ export class VusLoad implements ScenarioLoad {
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
+    this.#held?.onEnd(user, nowMs);
     if (!this.#isOwned(user.v)) {
       if (!this.#isKept(user.v)) this.#options.inFlight.release([user.v], user.v < this.#vus);
       return;

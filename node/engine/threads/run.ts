@@ -270,7 +270,6 @@ export class RunLoad {
     this.#ceilings.limiter ??= new Limiter({
       memory,
       thread: this.#start.thread,
-      series: this.#arena.series,
       worker: this.#deps.worker,
       busy: this.#busyVus,
       momentAt: (nowMs) => {
@@ -305,7 +304,8 @@ export class RunLoad {
   #endGracefulStop(part: Part): void {
     const { endMs, hardEndMs } = part.span;
     const { gracefulStopMs } = this.#timed.scenarios[this.#parts.indexOf(part)]!;
-    const isCut = Math.round(hardEndMs - this.#allowedUntilMs) >= LAST_RESPONSES_MS && hardEndMs < endMs + gracefulStopMs;
+    const isCut =
+      Math.round(hardEndMs - this.#allowedUntilMs) >= LAST_RESPONSES_MS && hardEndMs < endMs + gracefulStopMs;
     if (isCut) this.#countRefused(part.inFlight.size);
     part.inFlight.interrupt(() => true);
   }
@@ -473,6 +473,7 @@ export class RunLoad {
       ...data,
       runStartMs: startAtMs,
       ceilings: this.#ceilings,
+      mayRunAnywhere: this.#timed.zones === undefined && ownership === null && !data.uniqueRows,
       pacingMs,
       onPassedToThread,
       onPassedToAgent,

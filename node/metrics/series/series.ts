@@ -211,8 +211,9 @@ export const STARVED = "loadswarm.starved";
 /** This counter has the milliseconds, summed over the VUs, in which a VU was ready and waited for its thread to start it. */
 export const QUEUED = "loadswarm.queued";
 
-/** These counters have what the ceiling of the tag `kind` has held back: the waits of all VUs, and whole iterations. */
+/** These counters have what the ceiling of the tag `kind` has held back: the waits of all VUs, what they cost, and whole iterations. */
 export const HELD_MS = "loadswarm.held_ms";
+export const HELD_MISSED = "loadswarm.held_missed";
 export const HELD_ITERATIONS = "loadswarm.held_iterations";
 /** The counters `COST + part` hold what agent/cost-meter.ts has measured in some seconds of each agent. */
 export const COST = "loadswarm.cost.";

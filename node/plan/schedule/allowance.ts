@@ -56,6 +56,18 @@ export function rateAllowance(limit: number, moment: Moment): number {
   return (left * Math.max(1, own)) / Math.max(1, ...all);
 }
 
+/** Returns by what factor arrivals may exceed their planned rate. It is 1 if looping VUs have the rest of the ceiling. */
+export function catchUpSpeed(limit: number, moment: Moment): number {
+  const { plan, elapsedMs } = moment;
+  const loops = (one: Scenario): boolean =>
+    elapsedMs >= one.startTimeMs && elapsedMs < lastStartMs(one) && loopingVus(one, moment) > 0;
+  if (plan.scenarios.some(loops)) return 1;
+  const rateAt = (atMs: number): number =>
+    sumOf(plan.scenarios, (one) => arrivalsOf(one, { ...moment, elapsedMs: atMs }));
+  // The arrivals that wait were due a while ago, when the rate may have been higher.
+  return Math.max(1, limit / Math.max(rateAt(elapsedMs), rateAt(elapsedMs - 1000)));
+}
+
 /** Returns how many of the agent's VUs may be busy at once: its own looping VUs, and a part of those that are left. */
 export function vuAllowance(limit: number, moment: Moment): number {
   const { plan, stripe, elapsedMs } = moment;

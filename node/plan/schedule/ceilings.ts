@@ -65,11 +65,6 @@ export function plannedExcesses(plan: Plan, ceilings: readonly Ceiling[], scaled
   });
 }
 
-/** Returns false if the plan alone says how many iterations start in each second. */
-export function hasUnknownRate({ scenarios }: Plan): boolean {
-  return scenarios.some(({ executor, after }) => !("curve" in executor) || after !== undefined);
-}
-
 /** A run without an end is not refused, because its user may mean to stop it in time. */
 function certainDurationMs({ scenarios, mayEndEarly }: Plan): number {
   if (mayEndEarly) return 0;
@@ -77,8 +72,10 @@ function certainDurationMs({ scenarios, mayEndEarly }: Plan): number {
 }
 
 function peakOf(plan: Plan, kind: "rate" | "vus", scaled: Scaled): number {
+  const isUnknown = ({ executor }: Scenario): boolean =>
+    plan.hasArrivalsAsIterations === true && executor.kind === "shared-iterations";
   const legsOf = (scenario: Scenario): Leg[] =>
-    "curve" in scenario.executor === (kind === "rate") ? scaledLegs(scenario, scaled) : [];
+    "curve" in scenario.executor === (kind === "rate") && !isUnknown(scenario) ? scaledLegs(scenario, scaled) : [];
   // A scenario whose start is not known may never run beside the others, so it counts by itself.
   const isTimed = (one: Scenario): boolean => !isWaiting(one) && !plan.hasLiveVus && !plan.sharesPlaces;
   const groups = [plan.scenarios.filter(isTimed), ...plan.scenarios.filter((one) => !isTimed(one)).map((one) => [one])];

@@ -1,29 +1,27 @@
 // Finds the load that the ceilings of the agents have held back, and whether that is more than a run may miss.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { MAX_MISSED_FRACTION } from "../../metrics/self-diagnosis.ts";
 import { ceilingText, flagText } from "../../plan/schedule/ceilings.ts";
 import { counted, percent, trim } from "../format.ts";
-import { MAX_MISSED_FRACTION } from "./missing-load.ts";
 import type { Reason } from "./reason.ts";
 
 const ADVICE = { rate: "set a rate or add pauses", vus: "ask for less", duration: "shorten the iterations" } as const;
 
-function heldBack({ heldBack = [], iterations, scenarios, vuTime }: Summary): Reason[] {
-  const busySeconds = Object.values(scenarios).reduce(
-    (sum, one) => sum + (one.iterations.completed * one.iteration_duration.avg) / 1000,
-    0,
-  );
+function heldBack({ heldBack = [], iterations, scenarios }: Summary): Reason[] {
+  const missed = heldBack.reduce((sum, one) => sum + one.missedIterations, 0);
   return heldBack.map((one) => {
-    const { kind, vuSeconds } = one;
-    const ofTime = vuSeconds && vuSeconds / Math.max(vuTime?.plannedSeconds ?? 0, busySeconds + vuSeconds);
-    const ofIterations = one.iterations && one.iterations / Math.max(iterations.scheduled, one.iterations);
-    const fraction = Math.max(ofTime, ofIterations);
+    const { kind, vuSeconds, missedIterations } = one;
+    const lost = missedIterations + one.iterations;
+    const fraction = lost && lost / Math.max(iterations.scheduled + missed, lost);
     const what =
-      ofTime > ofIterations
-        ? `VUs waited for ${trim(vuSeconds)} VU-seconds`
-        : `${counted(one.iterations, "iteration")} ${kind === "duration" ? "did not end in time" : "found no VU"}`;
+      one.iterations > missedIterations
+        ? `${counted(one.iterations, "iteration")} ${kind === "duration" ? "did not end in time" : "found no VU"}`
+        : `VUs waited for ${trim(vuSeconds)} VU-seconds, which cost about ${counted(missedIterations, "iteration")}`;
     const share = `held back ${percent(fraction)} of the load`;
-    const text = `${ceilingText(one)} ${share}: ${what}; ${ADVICE[kind]}, or have the swarm's operator raise the ceiling`;
+    const mayOverlap = kind === "vus" && Object.keys(scenarios).length > 1;
+    const advice = `${ADVICE[kind]}${mayOverlap ? ", shorten the gracefulStop of scenarios that overlap" : ""}`;
+    const text = `${ceilingText(one)} ${share}: ${what}; ${advice}, or have the swarm's operator raise the ceiling`;
     return { text, brief: `${flagText(one)} ${share}`, fraction };
   });
 }

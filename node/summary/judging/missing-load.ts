@@ -1,7 +1,7 @@
 // Finds the planned load that the generator failed to send, and explains it.
 
 import type { IterationCounts, Period, Summary } from "../../core/summary-type.ts";
-import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import { isTooMuch, MAX_MISSED_FRACTION } from "../../metrics/self-diagnosis.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../agents.ts";
 import { intervalS } from "../chart.ts";
@@ -16,8 +16,6 @@ import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happene
 import { starvation } from "./own-delay.ts";
 import type { Reason } from "./reason.ts";
 
-/** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
-export const MAX_MISSED_FRACTION = 0.01;
 /**
  * A stricter limit on dropped iterations, which applies if the generator was diagnosed as the `bottleneck`. The
  * diagnosis uses the same limit (node/metrics/self-diagnosis.ts).

@@ -1,7 +1,7 @@
 // Finds what a reader must know before trusting a summary. The rules give each of these warnings its topic.
 
 import type { Summary } from "../../core/summary-type.ts";
-import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import { isTooMuch, MAX_MISSED_FRACTION } from "../../metrics/self-diagnosis.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { BY_SCENARIO_ONLY, LLM_METRICS } from "../../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "../change-view.ts";
@@ -15,7 +15,7 @@ import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
 import { attemptsOf, countOfKinds, uncountedOf } from "./counts.ts";
 import { isHeldUpByTarget } from "./happened.ts";
-import { droppedByPlan, MAX_MISSED_FRACTION } from "./missing-load.ts";
+import { droppedByPlan } from "./missing-load.ts";
 import { advised, type Reason } from "./reason.ts";
 
 /** With these errors a request or its redirect never reached the target. */

@@ -9,7 +9,7 @@ export const jmeter: Tool = {
   kind: "jmeter",
   noun: "JMeter plan",
   // An agent compiles the adapter for its first plan, and is then ready many seconds after the others.
-  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, stragglerMs: 60_000 },
+  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, hasArrivalsAsIterations: true, stragglerMs: 60_000 },
   cost: {
     requestsPerCore: 4000,
     benchmark: "a JMeter plan with one HTTP sampler",

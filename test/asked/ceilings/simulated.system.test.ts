@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { SwarmMachine } from "../../../node/core/machine.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { muchHeldBack } from "../../../node/summary/judging/held-back.ts";
 import { exitCode, withOutcome } from "../../../node/summary/judging/judge.ts";
 import "../../../node/tools/table.ts";
 import { SimulatedIteration } from "../../../sim/agent/iteration.ts";
@@ -36,6 +37,7 @@ function draw(seed) {
     seed,
     kind,
     iterationMs,
+    endsWithRequest: kind === "duration",
     scenarios,
     agents: random.integer(1, 4),
     threads: random.integer(1, 3),
@@ -46,23 +48,32 @@ function draw(seed) {
   };
 }
 
-/** Only the first agent has the ceiling. Returns when iterations began, and until when they could send, from the start of the run. */
-function simulate({ seed, kind, iterationMs, scenarios, agents, threads, factor }, limit) {
+/**
+ * Only the first agent has the ceiling. Returns when iterations began, and until when they could send, from the start of the run.
+ * `iterationMs` may be a function of the scenario and the number of earlier starts. With `endsWithRequest`, each sends twice.
+ */
+function simulate({ seed, kind, iterationMs, scenarios, agents, threads, factor, endsWithRequest }, limit, more = []) {
   const named = scenarios.map((one, i) => [`s${i}`, { ...one, gracefulStop: "1h", flow: [{ get: `/${i}` }] }]);
   const { plan } = parsePlan(
     JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios: Object.fromEntries(named) }),
   );
-  let ceilings = limit === null ? [] : [{ kind, limit, agent: "strict" }];
+  let ceilings = limit === null ? [] : [{ kind, limit, agent: "strict" }, ...more];
   let assigned;
   const timesMs = [];
   let lastMs = 0;
   const runnerOf = (thread, context) => {
+    const durationMsOf = () =>
+      typeof iterationMs === "number" ? iterationMs : iterationMs(context.scenario, timesMs.length - 1);
+    const sendLast = () => context.gate.isOpen() || context.gate.wait({ resume() {} });
     const behaviour = {
       thread,
       context,
-      durationMsOf: () => iterationMs,
+      durationMsOf,
       cpuMs: () => 0,
-      send: (_, atMs) => timesMs.push(atMs),
+      send(_, atMs) {
+        if (endsWithRequest) thread.later(sendLast, iterationMs - 50);
+        return timesMs.push(atMs);
+      },
       onRun: (_vu, _fromMs, toMs) => (lastMs = Math.max(lastMs, toMs)),
       onCutShort() {},
       onToken: null,
@@ -122,3 +133,54 @@ for (const seed of seedsOf("1-3,5,12,14,16", "1-300")) {
     assert.ok(Math.abs(within.startsMs.length - free.startsMs.length) <= 1, `${within.startsMs.length} iterations`);
   });
 }
+
+/** The simulated requests have no results, so no run passes. */
+const isBlamed = (summary) => muchHeldBack(summary).length > 0;
+const fixed = { seed: 1, agents: 1, threads: 2, factor: 1 };
+const looping = (vus, duration, more?) => ({ executor: "constant-vus", vus, duration, ...more });
+const arriving = (rate, duration) => ({ executor: "constant-arrival-rate", rate, duration });
+
+it("sleeping VUs do not hide that the ceiling has halved a fast one", () => {
+  const scenarios = [looping(100, "10s"), looping(1, "3s", { startTime: "2s" })];
+  const run = { ...fixed, kind: "rate", scenarios, iterationMs: (scenario) => [10_001, 5][scenario] };
+  const { summary, startsMs } = simulate(run, 100);
+  const lost = simulate(run, null).startsMs.length - startsMs.length;
+  const [{ missedIterations }] = summary.heldBack;
+  assert.ok(lost > 250 && Math.abs(missedIterations - lost) < 0.05 * lost, `${missedIterations} for ${lost}`);
+  assert.ok(isBlamed(summary));
+});
+
+for (const [duration, lost] of [
+  ["15s", 0],
+  ["11s", 20],
+])
+  it(`the waits of VUs that start together cost ${lost} iterations of ${duration}`, () => {
+    const run = { ...fixed, kind: "rate", scenarios: [looping(30, duration)], iterationMs: 5050 };
+    const { summary, startsMs } = simulate(run, 10);
+    assert.deepEqual([90 - startsMs.length, summary.heldBack[0].missedIterations], [lost, lost]);
+    assert.equal(isBlamed(summary), lost > 0);
+  });
+
+it("iterations that need no request after the ceiling on the duration may end", () => {
+  const run = { ...fixed, kind: "duration", scenarios: [looping(5, "4s")], iterationMs: 3500 };
+  const { summary } = simulate(run, 4000);
+  assert.deepEqual([summary.heldBack, summary.iterations.completed], [undefined, 10]);
+});
+
+it("an arrival goes to another agent if its own has reached its part of the ceiling on the VUs", () => {
+  // Every fourth iteration is long, so at most seven VUs are busy.
+  const iterationMs = (_, index) => (index % 4 === 0 ? 7000 : 100);
+  const run = { ...fixed, agents: 3, kind: "vus", scenarios: [arriving(3, "30s")], iterationMs };
+  const { summary, startsMs } = simulate(run, 7);
+  assert.deepEqual([startsMs.length, summary.heldBack], [90, undefined]);
+});
+
+for (const limit of [20, 25])
+  it(`arrivals that have waited for VUs keep to a ceiling of ${limit} a second`, () => {
+    const iterationMs = (_, index) => (index >= 20 && index < 25 ? 1000 : 1);
+    const run = { ...fixed, kind: "vus", scenarios: [arriving(20, "6s")], iterationMs };
+    const { startsMs } = simulate(run, 5, [{ kind: "rate", limit, agent: "strict" }]);
+    // Each thread rounds its part up.
+    assert.ok(mostWithin(startsMs, 995) <= limit + run.threads, `${mostWithin(startsMs, 995)} in a second`);
+    assert.equal(startsMs.length, 120);
+  });

@@ -90,6 +90,12 @@ for (const [dropped, plannedSeconds, isAborted] of [
 ])
   it(`${dropped} arrivals without a VU ${isAborted ? "abort" : "do not abort"} a run of ${plannedSeconds ?? "endless"} seconds`, () => {
     const heldBack = [{ kind: "vus", limit: 10, agent: "a", iterations: dropped }];
-    const summary = { heldBack, iterations: { scheduled: 1000 }, durationSeconds: 10, plannedSeconds };
+    const summary = {
+      heldBack,
+      agents: { reported: 1 },
+      iterations: { scheduled: 1000 },
+      durationSeconds: 10,
+      plannedSeconds,
+    };
     assert.equal(abortForVus(summary, 0) !== null, isAborted);
   });

@@ -56,3 +56,10 @@ for (const [name, scenarios, expected, scaled, starts] of [
     );
     assert.deepEqual(figures, expected);
   });
+
+it("does not count the VUs of shared iterations that stand for arrivals", () => {
+  const scenarios = { one: { ...fixed(20, 100), flow: [{ get: "/" }] } };
+  const { plan } = parsePlan(JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios }));
+  assert.equal(plannedExcesses(plan, CEILINGS).length, 1);
+  assert.deepEqual(plannedExcesses({ ...plan, hasArrivalsAsIterations: true }, CEILINGS), []);
+});

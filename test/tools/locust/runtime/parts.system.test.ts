@@ -37,3 +37,7 @@ it("hands out each iteration once, and reads Requires-Python as pip does", LOCUS
 it("reads markers and the tags of wheels as pip does", LOCUST_2, async () => {
   await assert.doesNotReject(run(LOCUST_2.python, "drawn_markers.py"));
 });
+
+it("holds nested task sets and tasks that catch everything to the ceilings", LOCUST_2, async () => {
+  await assert.doesNotReject(run(LOCUST_2.python, "limited.py"));
+});

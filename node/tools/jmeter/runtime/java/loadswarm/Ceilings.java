@@ -9,9 +9,14 @@ import java.util.*;
 final class Ceilings {
   /** This many starts are remembered. Above that rate, the window is shorter than a second. */
   private static final int MAX_STARTS = 4096;
+  /** A loop is taken to last this long if none has ended. */
+  private static final double ASSUMED_MS = 10;
 
   private final double[] startsMs = new double[MAX_STARTS];
   private final Map<String, Double> waitedMs = new TreeMap<>();
+  private final Map<String, Double> missed = new TreeMap<>();
+  private double busyMs;
+  private long loops;
   private long started;
   private int busy;
 
@@ -43,11 +48,28 @@ final class Ceilings {
     waitedMs.merge(kind, ms, Double::sum);
   }
 
+  synchronized void missed(String kind, double count) {
+    waitedMs.putIfAbsent(kind, 0.0);
+    missed.merge(kind, count, Double::sum);
+  }
+
+  synchronized void looped(double ms) {
+    busyMs += ms;
+    loops++;
+  }
+
+  /** Returns the mean time of all threads' loops. If none has ended, one has lasted `runningMs` so far. */
+  synchronized double meanLoopMs(double runningMs) {
+    return loops > 0 ? busyMs / loops : Math.max(ASSUMED_MS, runningMs);
+  }
+
   /** Returns what has been held back since the last call, as `heldBack` of engine/child/contract.ts. */
   synchronized List<Map<String, Object>> drain() {
-    var held = waitedMs.entrySet().stream().map(one -> Link.object("kind", one.getKey(), "waitedMs", one.getValue()));
-    var all = held.toList();
+    var all = waitedMs.keySet().stream()
+        .map(one -> Link.object("kind", one, "waitedMs", waitedMs.get(one), "missed", missed.getOrDefault(one, 0.0)))
+        .toList();
     waitedMs.clear();
+    missed.clear();
     return all;
   }
 }

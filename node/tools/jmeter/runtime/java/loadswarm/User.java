@@ -60,6 +60,8 @@ final class User {
   private boolean hasSampledInLoop;
   /** True while the current loop counts against the ceilings. */
   private boolean isAdmitted;
+  /** Null until the thread has met a ceiling. */
+  private HeldLoops held;
   private volatile boolean hasStarted;
   private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
   private Throwable death;
@@ -175,6 +177,7 @@ final class User {
       death = error;
     }
     boolean hasWorked = death == null && !hasMoved && hasSampledInLoop;
+    if (held != null && !group.isOpen() && !group.hasLoops) held.settle(Link.nowMs() - loopStartMs);
     endLoop(hasWorked && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
     if (death != null) group.worker.died(group, death);
     endedAtMs = Link.nowMs();
@@ -201,12 +204,13 @@ final class User {
   private void awaitCeilings(boolean isShared) {
     Worker worker = group.worker;
     Ceilings ceilings = worker.ceilings;
+    if (held == null) held = new HeldLoops(ceilings);
     synchronized (ceilings) {
       for (String kind; (kind = ceilings.begin(worker.allowed, worker.shareOf(null))) != null;) {
         if (isShared && mustLeave()) throw leave();
         double sinceMs = Link.nowMs();
         pause(ceilings);
-        ceilings.waited(kind, Link.nowMs() - sinceMs);
+        held.onWait(kind, Link.nowMs() - sinceMs);
       }
     }
     isAdmitted = true;
@@ -230,9 +234,12 @@ final class User {
 
   private void endLoop(boolean isComplete) {
     if (isAdmitted) group.worker.ceilings.end();
+    double loopMs = Link.nowMs() - loopStartMs;
+    if (held != null && group.isOpen()) held.endArrival(loopMs);
+    else if (isAdmitted && isComplete && !Double.isNaN(loopMs)) held.onLoop(loopMs);
     isAdmitted = false;
     if (!Double.isNaN(loopStartMs))
-      group.worker.results.loopEnded(group.scenario, isComplete ? Link.nowMs() - loopStartMs : -1);
+      group.worker.results.loopEnded(group.scenario, isComplete ? loopMs : -1);
     loopStartMs = Double.NaN;
   }
 

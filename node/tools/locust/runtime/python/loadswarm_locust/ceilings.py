@@ -13,6 +13,8 @@ from locust import TaskSet
 from locust.exception import StopUser
 from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING, DefaultTaskSet
 
+from .missed import Account
+
 #: This many starts are remembered. Above that rate, the window is shorter than a second.
 MAX_STARTS = 4096
 #: The user whose turn is next looks at this interval whether this process's part of the rate has changed.
@@ -34,12 +36,18 @@ class Ceilings:
         #: The users that have waited before `on_start`, which thus belongs to their first task.
         self._admitted: set[Any] = set()
         self._waited = {"rate": 0.0, "vus": 0.0}
+        self._missed = {"rate": 0.0, "vus": 0.0}
+        #: The greenlets of the users have an account each. That of all users has the time of those that are left out.
+        self._accounts: dict[Any, Account] = {}
+        self._all = Account()
+        self._has_limit = False
         self._left_out = 0.0
         self._counted_at = monotonic()
 
     def allowed_users(self, total: int, limit: int | None, part: float) -> int:
         """Returns how many of the swarm's `total` users may run. This process accounts for a `part` of the others."""
         allowed = min(total, limit or total)
+        self._has_limit |= limit is not None
         self._count_left_out()
         self._left_out = (total - allowed) * part
         return allowed
@@ -50,6 +58,7 @@ class Ceilings:
             for kind in (TaskSet, DefaultTaskSet):
                 kind.execute_task = self._paced(kind.execute_task)
         self._rate = rate
+        self._has_limit = True
 
     def pace_start(self, user: Any) -> None:
         """Makes a new user wait before `on_start`, which may send requests too."""
@@ -67,21 +76,43 @@ class Ceilings:
 
         user.run = paced
 
-    def take(self) -> list[dict[str, Any]]:
+    def on_iteration(self, greenlet: Any, seconds: float) -> None:
+        if self._has_limit:
+            self._missed["vus"] += self._all.on_iteration(seconds)
+            self._missed["rate"] += self._account_of(greenlet).on_iteration(seconds)
+
+    def on_end(self, greenlet: Any, running: float | None) -> None:
+        """Takes the end of a user, `running` seconds into an iteration or in a wait."""
+        if account := self._accounts.pop(greenlet, None):
+            self._missed["rate"] += account.settle(running)
+
+    def _account_of(self, greenlet: Any) -> Account:
+        if greenlet not in self._accounts:
+            self._accounts[greenlet] = Account(self._all)
+        return self._accounts[greenlet]
+
+    def take(self, is_last: bool) -> list[dict[str, Any]]:
         """Returns what has been held back since the last call."""
         self._count_left_out()
+        if is_last:
+            self._missed["vus"] += self._all.settle(None)
         held: list[dict[str, Any]] = [
-            {"kind": kind, "waitedMs": 1000 * seconds} for kind, seconds in self._waited.items() if seconds
+            {"kind": kind, "waitedMs": 1000 * seconds, "missed": self._missed[kind]}
+            for kind, seconds in self._waited.items()
+            if seconds or self._missed[kind]
         ]
         if self.cut_short:
             held.append({"kind": "duration", "iterations": self.cut_short})
         self._waited = dict.fromkeys(self._waited, 0.0)
+        self._missed = dict.fromkeys(self._missed, 0.0)
         self.cut_short = 0
         return held
 
     def _count_left_out(self) -> None:
         now = monotonic()
-        self._waited["vus"] += self._left_out * (now - self._counted_at)
+        seconds = self._left_out * (now - self._counted_at)
+        self._waited["vus"] += seconds
+        self._all.owed += seconds
         self._counted_at = now
 
     def _paced(self, execute: Any) -> Any:
@@ -96,7 +127,8 @@ class Ceilings:
                 user._state = state
             if not isinstance(task, type):
                 self._admitted.discard(user)
-                return execute(task_set, task)
+                execute(task_set, task)
+                return
             # A nested TaskSet is a class. Its `on_start` and its first task count as one start.
             self._admitted.add(user)
             try:
@@ -109,15 +141,19 @@ class Ceilings:
     def _wait(self) -> None:
         if not self._turn.locked() and self._take_start():
             return
-        began = monotonic()
+        began, current, has_started = monotonic(), gevent.getcurrent(), False
         try:
             with self._turn:
                 while not self._take_start():
                     gevent.sleep(min(POLL_SECONDS, self._next_start() - monotonic()))
+            has_started = True
         finally:
             seconds = monotonic() - began
             self._waited["rate"] += seconds
+            self._account_of(current).owed += seconds
             self._on_waited(seconds)
+            if not has_started:
+                self.on_end(current, None)
 
     def _next_start(self) -> float:
         size = min(MAX_STARTS, math.ceil(self._rate))

@@ -400,7 +400,7 @@ class AgentRunner:
             "hasUnhandled": has_unhandled,
             "spawned": spawned,
             "waiting": self._waiting.among(self._runner.user_greenlets),
-            "heldBack": self._users.ceilings.take(),
+            "heldBack": self._users.ceilings.take(is_last),
             "isLast": is_last,
         }
         pipe.send({**batch, **self._results.take(is_last)})

@@ -201,6 +201,7 @@ class Users:
             current, now = getcurrent(), perf_counter()
             if current in since:
                 results.completed_ms.append(1000 * (now - since[current]))
+                self.ceilings.on_iteration(current, now - since[current])
                 results.started += 1
                 since[current] = now
                 if current in self._throwing:
@@ -247,8 +248,13 @@ class Users:
         self._own.add(user._greenlet)
         user._greenlet.rawlink(self._ended)
 
+    def _settle(self, greenlet: Any) -> None:
+        since = self._since.get(greenlet)
+        self.ceilings.on_end(greenlet, 0 if since is None else perf_counter() - since)
+
     def _ended(self, greenlet: Any) -> None:
         self._own.discard(greenlet)
+        self._settle(greenlet)
         if (number := self.ending.pop(greenlet, None)) is not None:
             self.moving.pop(number, None)
             self.has_ended.set()
@@ -340,6 +346,7 @@ class Users:
             self._interrupt(greenlet)
 
     def _count_interrupted(self, greenlet: Any) -> None:
+        self._settle(greenlet)
         if self._since.pop(greenlet, None) is not None:
             self._results.interrupted += 1
 
