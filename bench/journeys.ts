@@ -1,12 +1,8 @@
 // Implements `npm run bench -- journeys`, which measures what control steps cost. A flow with a choice, a loop and a
 // condition takes turns with a flat flow that sends the same requests, so that a slow minute affects both.
 
-import { flowCommand, ratiosOf } from "./baseline.ts";
-import { ROOT } from "./installed.ts";
-import { count, readOptions } from "./options.ts";
-import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
-import { Target } from "./peers/target.ts";
+import { ratiosOfFlows } from "./two-flows.ts";
 
 /** The nested flow must keep this fraction of the flat flow's requests per CPU-second. */
 const GOAL = 0.85;
@@ -31,16 +27,7 @@ const NESTED = [
 
 /** Returns true if the goal is met. */
 export async function run(args: string[]): Promise<boolean> {
-  const { rounds, seconds } = readOptions(args, { rounds: count(5), seconds: count(10) });
-  const pins = cores();
-  pinSelfToTargetCore(pins);
-  const target = await Target.start(pins.target);
-  try {
-    const commands = [NESTED, FLAT].map((flow) => flowCommand(ROOT, flow, target, pins.generator));
-    const ratios = await ratiosOf(commands, rounds, seconds, target);
-    console.log(`The nested flow keeps ${median(ratios).toFixed(2)} of the flat flow's figure. The goal is ${GOAL}.`);
-    return median(ratios) >= GOAL;
-  } finally {
-    await target.stop();
-  }
+  const ratio = median(await ratiosOfFlows([NESTED, FLAT], args));
+  console.log(`The nested flow keeps ${ratio.toFixed(2)} of the flat flow's figure. The goal is ${GOAL}.`);
+  return ratio >= GOAL;
 }

@@ -678,9 +678,7 @@ export class SwarmMachine {
     for (const run of this.#abortMonitor.due(this.#nowMs)) {
       this.#windows.ask(run, this.#nowMs);
       if (this.#results.shouldSkipGather(run.spec.id, this.#nowMs)) continue;
-      // Tables that count as fresh let the members merge their series.
-      const tablesAtMs = this.#nowMs - run.control.startAtMs!;
-      this.#results.gather(run, false, this.#nowMs, tablesAtMs).forAbortMonitor = true;
+      this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     }
     for (const aborted of this.#windows.turn(this.#nowMs)) this.#assignments.change(aborted, this.#nowMs);
   }

@@ -40,6 +40,7 @@ export class Checkpoints {
   readonly #options: CheckpointsOptions;
   /** When each run that has not ended gets its next checkpoint. A waiting run gets one only when its state changes. */
   readonly #dueAtMs = new Map<string, number>();
+  /** The review skips these runs, so that it does not ask the keepers about runs that they cannot have yet. */
   readonly #unfinished = new Set<string>();
 
   constructor(options: CheckpointsOptions) {
@@ -49,8 +50,10 @@ export class Checkpoints {
   /** A run that has ended stays due, because its last iterations may go on for long. */
   changed({ run, state }: { readonly run: string; readonly state: RunState }): void {
     if (hasEnded({ state })) this.#unfinished.delete(run);
-    else this.#unfinished.add(run);
-    if (this.#unfinished.has(run)) this.#dueAtMs.set(run, 0);
+    else {
+      this.#unfinished.add(run);
+      this.#dueAtMs.set(run, 0);
+    }
   }
 
   async keepWriting(): Promise<never> {

@@ -91,12 +91,17 @@ export class History {
       // The store of the runs has the same disk, and reports its faults.
       store: new Store(config, { warn() {} }, "checkpoints"),
       signal: this.#closed.signal,
-      isFirstKeeper: () => this.#place() >= 0 && this.#place() < COPIES,
+      isFirstKeeper: () => {
+        const place = this.#place();
+        return place >= 0 && place < COPIES;
+      },
       record,
       gather,
       bytesOf: (known, last) => bytesOf(storedRunOf(known, last, undefined)),
-      isInSwarm: (entry) =>
-        [record(entry.run)].some((known) => known !== undefined && idOf(known) === exactIdOf(entry)),
+      isInSwarm: (entry) => {
+        const known = record(entry.run);
+        return known !== undefined && idOf(known) === exactIdOf(entry);
+      },
       isStored: async (entry) => ((await this.#keepers.find(exactIdOf(entry)))?.entry.revision ?? -1) >= entry.revision,
       put: (bytes) => this.#put(bytes),
       failed: (error) => this.#failed(error),

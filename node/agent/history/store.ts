@@ -117,8 +117,10 @@ export class Store {
   async writeAgain(): Promise<boolean> {
     if (performance.now() < this.#failedAtMs + WRITE_AGAIN_MS) return false;
     let hasWritten = false;
-    for (let next; (next = this.#unwritten.shift()); hasWritten = true) {
-      if (!(await this.put(next.bytes, next.isSuperseded))) break;
+    while (this.#unwritten.length > 0) {
+      const { bytes, isSuperseded } = this.#unwritten.shift()!;
+      if (!(await this.put(bytes, isSuperseded))) break;
+      hasWritten = true;
       this.#failedAtMs = Number.NEGATIVE_INFINITY;
     }
     return hasWritten;

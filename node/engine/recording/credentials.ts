@@ -4,8 +4,13 @@ import { unpacked } from "../../common/packed-json.ts";
 import { percentDecoded } from "../../common/percent-decoded.ts";
 import type { Tag } from "../../metrics/series/series.ts";
 import { echoesOf, type Finder, finderOf, masked, plainAndInUrl } from "../../plan/credentials/mask.ts";
-import { credentialsOfFiles, credentialsOfPlan, credentialsOfSetup } from "../../plan/credentials/sources.ts";
-import { credentialVariablesOf, MIN_SETUP_CHARS } from "../../plan/credentials/sources.ts";
+import {
+  credentialsOfFiles,
+  credentialsOfPlan,
+  credentialsOfSetup,
+  credentialVariablesOf,
+  MIN_SETUP_CHARS,
+} from "../../plan/credentials/sources.ts";
 import { Found, MAX_VALUES } from "../../plan/credentials/values.ts";
 import { maskName } from "../../plan/syntax/secrets.ts";
 import type { Plan } from "../../plan/types.ts";

@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 import { parseEnv } from "node:util";
+import { orElse } from "../../common/or-else.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { allRequestsOf } from "../requests.ts";
 import { isCredentialName } from "../syntax/secrets.ts";
@@ -110,7 +111,7 @@ function addMembers(found: Found, bytes: Uint8Array): void {
   for (const [, name, value] of textOf(bytes).matchAll(MEMBER).filter(isWanted)) found.addAll(parsed(value!), name);
 }
 
-/** A file that is no text has no credential that could be recognised. */
+/** A file that fits no encoding, or is cut within a character, is still searched as far as it is UTF-8. */
 function textOf(bytes: Uint8Array, maxBytes = MAX_FILE_BYTES): string {
   try {
     return decodeText(Buffer.from(bytes.subarray(0, maxBytes)));
@@ -119,14 +120,7 @@ function textOf(bytes: Uint8Array, maxBytes = MAX_FILE_BYTES): string {
   }
 }
 
-function parsed(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return null;
-  }
-}
-
+const parsed = (json: string): unknown => orElse(() => JSON.parse(json), null);
 const propertyOf = (xml: string, name: string): string => new RegExp(`name="${name}">([^<]*)`).exec(xml)?.[1] ?? "";
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 const unescaped = (xml: string): string => xml.replace(/&(\w+);/g, (all, name: string) => ENTITIES[name] ?? all);

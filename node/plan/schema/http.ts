@@ -109,7 +109,7 @@ const ENTRIES = {
   redirects: optional(
     integer(
       "The maximum number of redirects that a request follows, and only to targets of the plan. A request that needs " +
-        "more fails. Default: `0`. A redirect that is not followed fails, unless `expect.status` lists it.",
+        "more fails. Default: `0`. With `0`, a redirect fails, unless `expect.status` lists it.",
       0,
       MAX_REDIRECTS,
     ),

@@ -1,5 +1,5 @@
-// Warns about values that are valid but were probably written by mistake: tags that
-// never repeat, bodies in the syntax of other tools, and environment variables that were not substituted.
+// Warns about values that are valid but were probably written by mistake: tags that never repeat, bodies in the syntax of
+// other tools, and environment variables that were not substituted.
 
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";

@@ -22,7 +22,7 @@ const NO_LOCATION = errorDetail("protocol", "redirect without a location header"
 const BAD_LOCATION = errorDetail("blocked", "redirect to a location that is not a URL");
 const LEAVES_TARGETS = errorDetail("blocked", "redirect to an origin that is not a target of the plan");
 
-export function isRedirect({ status }: Pick<Exchange, "status">): boolean {
+export function isRedirect({ status }: Exchange): boolean {
   return REDIRECTS.has(status);
 }
 

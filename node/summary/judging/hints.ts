@@ -209,7 +209,7 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 
 const redirectHint = (status: number): string =>
   "The target redirects, as it does to a login. To follow it, give the step `redirects: 5`. " +
-  `If that is the right answer, give it \`expect: { status: ${status} }\`, or a URL --expect-status ${status}.`;
+  `If that is the right answer, give it \`expect: { status: ${status} }\`. For a URL, add --expect-status ${status}.`;
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause, summary?: Summary): string | null {

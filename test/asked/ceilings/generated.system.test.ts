@@ -1,5 +1,5 @@
 // Tests with real agents and tools that the target never gets more than the ceilings allow, and that a run within them gets
-// all that it asks for. The variable PROGRAM may name the `main.ts` of another release, which is then judged instead.
+// all that it asks for. The variable JUDGED_MAIN may name the `main.ts` of another release, which is judged instead.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -28,7 +28,7 @@ const PROGRAMS = {
   jmeter: JMETER.skip ? [] : ["--jmeter", JMETER.home],
 };
 
-const main = process.env.PROGRAM ?? MAIN;
+const main = process.env["JUDGED_MAIN"] ?? MAIN;
 const folder = temporaryFolder();
 const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: join(folder, "compiled") };
 const processes = new AgentProcesses(main);

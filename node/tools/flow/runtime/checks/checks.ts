@@ -15,7 +15,7 @@ import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { compileText } from "../values/expression.ts";
 import { boundedJson, boundedText, isTruthy, randomElement } from "../values/values.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "../values/variables.ts";
-import { expectationOf } from "./expectation.ts";
+import type { Expectation } from "./expectation.ts";
 import { compileMatcher, isSameJson } from "./matcher.ts";
 import { nearestTo } from "./nearest.ts";
 import { compileSource, type Finder, ParsedResponse } from "./response.ts";
@@ -65,7 +65,7 @@ export class StepEvaluation implements Evaluation {
   /** The index of the first check of kind "condition". Those checks come last in the list. */
   readonly #firstCondition: number;
 
-  constructor(step: RequestStep, scope: Scope, usual = expectationOf(step, {})) {
+  constructor(step: RequestStep, scope: Scope, usual: Expectation) {
     const { checks, captures, failOn = [] } = step;
     const ends = (failure: Failure, isStrict?: boolean): boolean => isStrict ?? failOn.includes(failure);
     const sources = [...checks.flatMap((check) => sourceOf(check) ?? []), ...captures.map(({ source }) => source)];

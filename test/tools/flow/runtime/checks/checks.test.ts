@@ -5,6 +5,7 @@ import { test } from "node:test";
 import type { Capture, Check } from "../../../../../node/plan/types.ts";
 import type { Exchange } from "../../../../../node/protocols/contract/driver.ts";
 import { StepEvaluation } from "../../../../../node/tools/flow/runtime/checks/checks.ts";
+import { expectationOf } from "../../../../../node/tools/flow/runtime/checks/expectation.ts";
 import { Scope } from "../../../../../node/tools/flow/runtime/values/variables.ts";
 import { step } from "../../../../engine/support.ts";
 
@@ -31,7 +32,7 @@ function exchangeOf({ text = "", headers = {}, ...more }: FakeResponse): Exchang
 
 function evaluate(response: FakeResponse, checks: readonly Check[], captures: readonly Capture[] = []) {
   const source = step("/", { checks, captures });
-  const evaluation = new StepEvaluation(source, new Scope({ data: {} }, { flow: [source] }));
+  const evaluation = new StepEvaluation(source, new Scope({ data: {} }, { flow: [source] }), expectationOf(source, {}));
   const passed: boolean[] = [];
   const captured: (string | null)[] = [];
   evaluation.evaluate(exchangeOf(response), {
