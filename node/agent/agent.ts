@@ -135,7 +135,7 @@ export class Agent {
       inputsOf: (run) => this.#support?.preparations.inputsOf(run) ?? NO_INPUTS,
       wantsSamples: (plan) => this.samples.areWantedFor(plan),
       onSamples: (run, batch) => this.samples.take(run, batch),
-      onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
+      onAbort: (run, reason, why) => this.#shell.input({ kind: "abort", run, reason, why }),
       onHolds: (run, holds) => this.#shell.input({ kind: "holds", run, holds }),
       onVuEvent: (event) => this.#shell.input(event),
       gather: (run) => this.results.gather(run, undefined, ANY_POINTS),

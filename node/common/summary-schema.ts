@@ -577,12 +577,13 @@ export const SUMMARY = v.object({
   ),
   /**
    * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, no agent was ready,
-   * all agents were ended (`lost`), or the run passed a ceiling of the agents or was about to, which also sets `ceiling`.
+   * the test read a variable that the agents lack (`unsent`), all agents were ended (`lost`), or the run passed a ceiling of
+   * the agents or was about to, which also sets `ceiling`.
    * `exception` means that a VU's init code threw, or that the script's process kept crashing.
    */
   abort: optional(
     v.object({
-      cause: v.picklist(["script", "setup", "unready", "ceiling", "blind", "lost"]),
+      cause: v.picklist(["script", "setup", "unready", "ceiling", "blind", "unsent", "lost"]),
       reason: v.string(),
       exception: flag,
       ceiling: flag,

@@ -11,7 +11,7 @@ import type { WithRanges } from "../plan/schedule/pools.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Pass, VuEvent } from "../plan/schedule/vu-passing.ts";
-import type { Plan } from "../plan/types.ts";
+import type { AbortKind, Plan } from "../plan/types.ts";
 import type { Frame } from "./frame.ts";
 import type {
   LineageId,
@@ -172,7 +172,7 @@ export type In =
       readonly run: RunId;
       readonly reason: string;
       readonly isFinished?: true;
-      readonly isException?: boolean | undefined;
+      readonly why?: AbortKind;
     }
   | { readonly kind: "log"; readonly run: RunId; readonly lines: readonly Pick<LogLine, "level" | "text">[] }
   | ({ readonly kind: "observed"; readonly run: RunId } & Observation)

@@ -143,7 +143,7 @@ export interface Miss {
   readonly untilMs: number;
 }
 
-export const ABORT_CAUSES = ["script", "setup", "unready", "ceiling", "blind"] as const;
+export const ABORT_CAUSES = ["script", "setup", "unready", "ceiling", "blind", "unsent"] as const;
 
 export interface Abort {
   readonly cause: (typeof ABORT_CAUSES)[number];

@@ -2,7 +2,7 @@
 
 import { SETUP_FILE_KEY, setupFileOf } from "../common/setup-file.ts";
 import type { Series } from "../metrics/series/series.ts";
-import type { Phase } from "../plan/types.ts";
+import type { AbortKind, Phase } from "../plan/types.ts";
 
 /** These inputs are plain data, so that they can be posted to a thread. */
 export interface RunInputs {
@@ -47,8 +47,8 @@ export interface LogLine {
 export interface RunResources extends RunInputs {
   /** Shows a line to the user who follows the run. */
   log(line: LogLine): void;
-  /** Stops the run in the whole swarm. `isException` is true if the cause is an exception, not a deliberate abort. */
-  abort(reason: string, isException?: boolean): void;
+  /** Stops the run in the whole swarm. */
+  abort(reason: string, why: AbortKind): void;
 }
 
 export type { Phase };

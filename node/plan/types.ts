@@ -115,6 +115,9 @@ export interface Prometheus {
 /** What one agent does for the whole run, besides the load. */
 export type Phase = "setup" | "renew" | "teardown";
 
+/** Why a test's code has ended its run: it asked for that, it threw, or it read a variable that stayed with its user. */
+export type AbortKind = "deliberate" | "exception" | "unsent";
+
 export interface Zone {
   readonly name: string;
   /** The weight is relative to those of the plan's other zones. */

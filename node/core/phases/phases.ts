@@ -424,6 +424,7 @@ export class Phases {
   }
 }
 
-function abortByScript({ reason, isException }: Extract<In, { kind: "abort" }>): Abort {
-  return { cause: "script", reason: reason.slice(0, MAX_REASON_LENGTH), ...(isException && { exception: true }) };
+function abortByScript({ reason, why }: Extract<In, { kind: "abort" }>): Abort {
+  const cause = why === "unsent" ? why : "script";
+  return { cause, reason: reason.slice(0, MAX_REASON_LENGTH), ...(why === "exception" && { exception: true }) };
 }

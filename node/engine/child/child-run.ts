@@ -3,6 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { type GuardPolicy, TargetGuard } from "../../net/guard.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { AbortKind } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import type { Mailbox } from "../mailbox/mailbox.ts";
 import type { Measured } from "../recording/report.ts";
@@ -180,8 +181,8 @@ export class ChildRun implements RunControl {
       else if (isAboutNumbers(message)) this.#load?.takeNumbers(message);
       else if (message.kind === "quit") this.#quit();
       else if (message.kind === "abort") this.#abort(message.reason);
-      else if (message.kind === "unsent") this.#abort(unsentReason(message.name));
-      else if (message.kind === "listed") this.#abort(listedReason(message.names));
+      else if (message.kind === "unsent") this.#abort(unsentReason(message.name), "unsent");
+      else if (message.kind === "listed") this.#abort(listedReason(message.names), "unsent");
       else if (message.kind === "phaseEnded") this.#phase?.take(message);
       else if (message.kind === "post") this.#mailbox?.post({ process: index, data: message.data }, message.isUrgent);
       else if (message.kind === "share")
@@ -224,8 +225,8 @@ export class ChildRun implements RunControl {
     if (this.#isReleased) this.release();
   }
 
-  #abort(reason: string): void {
-    this.#options.onAbort?.(this.#run, this.#clean(this.#test.shown(reason)), true);
+  #abort(reason: string, why: AbortKind = "exception"): void {
+    this.#options.onAbort?.(this.#run, this.#clean(this.#test.shown(reason)), why);
     this.#load?.end(false, MIN_GRACE_MS);
   }
 
@@ -251,7 +252,7 @@ export class ChildRun implements RunControl {
     if (this.isEnding) return this.#finishIfIdle();
     if (isReplaced) return;
     void this.close();
-    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, true);
+    this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, "exception");
   }
 
   /** Kills the processes after `graceMs`, or sooner if an earlier call has set an earlier deadline. */

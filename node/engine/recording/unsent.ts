@@ -51,7 +51,7 @@ export function missWatcher(list: string, misses: Misses, { abort }: Pick<RunRes
     if (isUnsent(list, name, reader)) {
       misses.noteVariable(name);
       // The abort keeps the thread from sending, even if the script catches the error.
-      abort(unsentReason(name), true);
+      abort(unsentReason(name), "unsent");
       throw new Error(unsentReason(name));
     }
     if (harmless.size < MAX_REMEMBERED && !isUnsent(list, name, "test")) harmless.add(name);
@@ -69,7 +69,7 @@ export function listingWatcher(
   if (names.length === 0) return null;
   return () => {
     for (const name of names) misses.noteVariable(name);
-    abort(listedReason(names), true);
+    abort(listedReason(names), "unsent");
     throw new Error(listedReason(names));
   };
 }

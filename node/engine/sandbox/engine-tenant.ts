@@ -49,7 +49,7 @@ export class EngineTenant implements Tenant {
         allowPretenuring(true);
         this.#report(this.#last!, measured);
       },
-      onAbort: (run, reason, isException = false) => host.send({ kind: "abort", run, reason, isException }),
+      onAbort: (run, reason, why) => host.send({ kind: "abort", run, reason, why }),
       onLog: (run, lines) => host.send({ kind: "log", run, lines }),
       onSamples: (_, batch) => host.send({ kind: "samples", batch }),
       onHolds: (_, holds) => host.send({ kind: "holds", holds }),

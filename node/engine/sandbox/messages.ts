@@ -10,7 +10,7 @@ import type { GuardPolicy } from "../../net/guard.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Pass, VuEvent } from "../../plan/schedule/vu-passing.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { AbortKind, Plan } from "../../plan/types.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
 import type { AgentMemory } from "../threads/process-engine.ts";
@@ -93,7 +93,7 @@ export type FromEngine =
   | { readonly kind: "holds"; readonly holds: Holds }
   | { readonly kind: "vus"; readonly event: VuEvent }
   | { readonly kind: "samples"; readonly batch: SampleBatch }
-  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean }
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly why: AbortKind }
   | { readonly kind: "error"; readonly message: string }
   /** Answers the message with this id. Only a phase has a result, and only `prepare` can have an error. */
   | { readonly kind: "done"; readonly id: number; readonly result?: PhaseResult; readonly error?: string };

@@ -144,7 +144,7 @@ export class ScriptRun {
     else if (message.kind === "error") listener.onError(new Error(message.message));
     else if (message.kind === "abort" && load !== null) {
       load.isAborted = true;
-      listener.onAbort?.(this.#run, message.reason, message.isException);
+      listener.onAbort?.(this.#run, message.reason, message.why);
     } else if (message.kind === "report" && load !== null) {
       const snapshot = load.results.take(message);
       if (snapshot.done) this.#load = null;
@@ -171,7 +171,7 @@ export class ScriptRun {
     if (isOver || load.isAborted || this.#isClosed) return this.#giveUp(load);
     load.isResumed ||= clock.nowMs() >= startAtMs;
     if (!load.restarts.schedule(() => this.#send(load, load.assignment))) {
-      listener.onAbort?.(this.#run, `the script's process kept ending (${why})`, true);
+      listener.onAbort?.(this.#run, `the script's process kept ending (${why})`, "exception");
       return this.#giveUp(load);
     }
     listener.onSnapshot({ ...load.results.snapshot(clock.nowMs(), false), hasDied: true });

@@ -5,6 +5,7 @@ import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
 import type { VuEvent } from "../../plan/schedule/vu-passing.ts";
+import type { AbortKind } from "../../plan/types.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine } from "../resources.ts";
 
@@ -16,7 +17,7 @@ export interface EngineListener {
   onHolds?(run: string, holds: Holds): void;
   onVuEvent?(event: VuEvent): void;
   /** Reports once that the code of a run has aborted it. This agent has already stopped sending. */
-  onAbort?(run: string, reason: string, isException?: boolean): void;
+  onAbort?(run: string, reason: string, why: AbortKind): void;
   /** Reports that a locustfile has ended its run as planned. This agent is already stopping its users. */
   onQuit?(run: string): void;
   /** Receives a run's log lines, including those of setup and teardown, with secrets masked and at a limited rate. */

@@ -9,7 +9,7 @@ import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import type { Starts } from "../../plan/schedule/sequence.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed, VuEvent } from "../../plan/schedule/vu-passing.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { AbortKind, Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "../recording/arena-layout.ts";
 import type { ArenaMemory } from "../recording/arena.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
@@ -165,7 +165,7 @@ export type Notice =
   | { readonly kind: "log"; readonly run: string; readonly line: LogLine }
   | { readonly kind: "samples"; readonly run: string; readonly batch: SampleBatch }
   | { readonly kind: "left-out"; readonly run: string; readonly lines: number }
-  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean };
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly why: AbortKind };
 
 /** Reports that a thread has used up the iteration numbers that the agent has reserved so far. */
 export interface LimitedMessage {

@@ -516,7 +516,7 @@ export class ThreadEngine {
     else if (run.abortedAtMs === null) {
       run.abortedAtMs = this.#now();
       this.assign(run.assignment, run.beginning);
-      this.#options.onAbort?.(notice.run, notice.reason, notice.isException);
+      this.#options.onAbort?.(notice.run, notice.reason, notice.why);
     }
   }
 

@@ -28,8 +28,8 @@ export function threadResources(
     log: ({ level, text }) => {
       if (limiter.admits()) post({ kind: "log", run, line: { level, text: clean(text) } });
     },
-    abort: (reason, isException = false) => {
-      if (!resources.isAborted) post({ kind: "abort", run, reason: clean(reason), isException });
+    abort: (reason, why) => {
+      if (!resources.isAborted) post({ kind: "abort", run, reason: clean(reason), why });
       resources.isAborted = true;
     },
     flush: () => limiter.flush(),

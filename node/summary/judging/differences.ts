@@ -5,7 +5,7 @@ import { pythonImageCommand } from "../../common/python-image.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { firstNames } from "../format.ts";
 import { isHeldUpByTarget } from "./happened.ts";
-import type { Reason } from "./reason.ts";
+import { plain, type Reason } from "./reason.ts";
 
 type Kind = NonNullable<Summary["differences"]>[number]["kind"];
 
@@ -68,13 +68,20 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
   },
 };
 
+/** An agent that stops the test at a variable gives its own reason, because the test may not have reported anything yet. */
 export function differencesOf(summary: Summary): Reason[] {
-  return Array.from(
-    Map.groupBy(summary.differences ?? [], ({ kind }) => kind),
-    ([kind, all]) =>
-      EXPLAINERS[kind](
-        all.map(({ name }) => name),
-        summary,
-      ),
+  const { abort, differences = [] } = summary;
+  const byKind = Map.groupBy(differences, ({ kind }) => kind);
+  if (abort?.cause !== "unsent") return explained(byKind, summary);
+  byKind.delete("variable");
+  return [...plain(printable(abort.reason)), ...explained(byKind, summary)];
+}
+
+function explained(byKind: ReadonlyMap<Kind, readonly { name: string }[]>, summary: Summary): Reason[] {
+  return Array.from(byKind, ([kind, all]) =>
+    EXPLAINERS[kind](
+      all.map(({ name }) => name),
+      summary,
+    ),
   );
 }

@@ -19,8 +19,7 @@ describe("the user's settings decide where the load goes", { concurrency: 4 }, (
       let ours = await bench.withLoadswarm(run);
       const hasSent = Object.keys(ours.counts).length > 0;
       if (run.mayStop && !hasSent) {
-        // A Python that is stopped while it loads the test has reported nothing, so the run only counts as aborted.
-        assert.equal(ours.code, run.kind === "locust" && run.isEarly ? 107 : 111, ours.text);
+        assert.equal(ours.code, 111, ours.text);
         assert.ok(ours.text.includes(`--include-env ${ours.name}`), ours.text);
         ours = await bench.withLoadswarm(run, { more: ["--include-env", ours.name] });
       } else if (run.mayRefuse && !hasSent) {

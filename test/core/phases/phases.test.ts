@@ -75,6 +75,14 @@ describe("a run with phases", () => {
     assert.equal(stuck.summary().state, "finished");
   });
 
+  it("is incomplete if the test reads a variable that stayed with its user, although it has reported nothing", () => {
+    const solo = new Solo();
+    solo.input({ kind: "abort", reason: "add --include-env SHOP_URL", why: "unsent" });
+    solo.wait(LATE_REPORT_MS);
+    const summary = solo.summary();
+    assert.deepEqual([summary.state, summary.abort.cause, exitCode(summary)], ["aborted", "unsent", 111]);
+  });
+
   it("leaves a plan that needs no preparation alone", () => {
     const solo = new Solo(plan(1, 1));
     assert.deepEqual([solo.of("prepare"), solo.of("assign").length], [[], 1]);

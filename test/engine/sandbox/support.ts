@@ -37,9 +37,9 @@ export async function prepared({ plan, files }, options = {}, secrets = {}) {
   const harness = startEngine({
     inputsOf: () => inputs,
     onLog: (_, batch) => lines.push(...batch.map(({ text }) => text)),
-    onAbort(_, reason, isException) {
+    onAbort(_, reason, why) {
       aborts.push(reason);
-      if (isException) failures.push(reason);
+      if (why === "exception") failures.push(reason);
     },
     ...options,
   });

@@ -58,7 +58,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, threa
     );
     return new Set(names.filter((name) => name.endsWith(ending))).size;
   });
-  const files = { read, list, misses, onRefusedWrite: (reason: string) => resources.abort(reason, true) };
+  const files = { read, list, misses, onRefusedWrite: (reason: string) => resources.abort(reason, "exception") };
   const readerOf = readerFinder(bundle.processor);
   // Artillery runs `before` and `after` outside its workers, which it numbers from 1 on each machine.
   const ofWorker: Test["env"] = thread === undefined ? {} : { LOCAL_WORKER_ID: String(thread + 1) };

@@ -97,10 +97,10 @@ export class ScriptIteration implements Iteration, Listener {
     if (outcome.kind === "refused") this.isRefused = true;
     else if (outcome.kind === "threw" && vu.isInit) {
       // As in k6, an exception in any VU's init code aborts the run.
-      scope.script.source.resources.abort(`the init code of VU ${vu.id} threw ${outcome.text}`, true);
+      scope.script.source.resources.abort(`the init code of VU ${vu.id} threw ${outcome.text}`, "exception");
       this.#countInterrupted();
     } else if (outcome.kind === "aborted") {
-      scope.script.source.resources.abort(outcome.text);
+      scope.script.source.resources.abort(outcome.text, "deliberate");
       if (vu.isInit) this.#countInterrupted();
       else this.#countAborted(endMs);
     } else {

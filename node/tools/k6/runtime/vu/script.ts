@@ -162,7 +162,7 @@ function packagesOf(source: ScriptSource, onMiss: OnMiss): Packages | null {
     env: isInspected ? env : watchUnset({ ...env }, (name) => onMiss(name, "library")),
     cwd: "/",
     readFile,
-    onRefusedWrite: (reason) => resources.abort(reason, true),
+    onRefusedWrite: (reason) => resources.abort(reason, "exception"),
     log: (line) => resources.log(line),
   });
 }
