@@ -144,7 +144,8 @@ export const FAILURE = v.object({
 
 /** How setup or teardown went. */
 export const PHASE_SUMMARY = v.object({
-  outcome: v.picklist(["running", "passed", "failed", "aborted", "cancelled"]),
+  /** `incomplete` means that it read a variable that the agents lack. */
+  outcome: v.picklist(["running", "passed", "failed", "aborted", "incomplete", "cancelled"]),
   /** The name of the agent that made the last attempt. It is empty if no agent did. */
   agent: v.string(),
   /** There is more than one attempt if an agent was lost while it ran the phase. */

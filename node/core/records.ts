@@ -215,8 +215,8 @@ export interface RunRecord {
 
 export type { Phase };
 
-/** The outcome is "aborted" if the script called `test.abort()`. */
-export type PhaseOutcome = "passed" | "failed" | "aborted";
+/** The outcome is "aborted" after `test.abort()`, and "incomplete" if the code read a variable that was not sent. */
+export type PhaseOutcome = "passed" | "failed" | "aborted" | "incomplete";
 
 export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
 

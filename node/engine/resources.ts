@@ -54,8 +54,8 @@ export interface RunResources extends RunInputs {
 export type { Phase };
 
 export interface PhaseResult {
-  /** The outcome is "aborted" if the script called `test.abort()`. */
-  readonly outcome: "passed" | "failed" | "aborted";
+  /** The outcome is "aborted" after `test.abort()`, and "incomplete" if the code read a variable that was not sent. */
+  readonly outcome: "passed" | "failed" | "aborted" | "incomplete";
   /** This is the JSON text that setup returned, or null. */
   readonly data: string | null;
   /** The error message with secrets masked, or "" if the phase passed. */

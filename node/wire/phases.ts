@@ -27,7 +27,7 @@ import {
   timeMs,
 } from "./check.ts";
 
-const OUTCOMES = [null, "passed", "failed", "aborted"] as const;
+const OUTCOMES = [null, "passed", "failed", "aborted", "incomplete"] as const;
 
 type Phases = Pick<RunControl, "abort" | "setup" | "renewal" | "teardown" | "absences" | "starts">;
 type Logs = NonNullable<Frame["logs"]>;

@@ -39,7 +39,8 @@ export function withOutcomes(setup: PhaseResult): PhaseResult {
 /** The outcomes of the setup are unknown if it had too many. */
 export function judged(renewal: PhaseResult, control: Pick<RunControl, "setup" | "renewal"> = {}): PhaseResult {
   const ofSetup = control.setup?.result?.outcomes?.hashes;
-  if (ofSetup === undefined || renewal.outcome === "aborted" || renewal.timedOut) return renewal;
+  if (ofSetup === undefined || renewal.outcome === "aborted" || renewal.outcome === "incomplete" || renewal.timedOut)
+    return renewal;
   const successes = successesOf(renewal.series);
   // The setup's own login may have failed, so the first attempts must do better. After those, the failure is taken to be usual.
   const mustDoBetter =

@@ -28,6 +28,8 @@ import { canRead, canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
 
+const CAUSE_OF_OUTCOME = { failed: "setup", aborted: "script", incomplete: "unsent" } as const;
+
 /** The members' responses to a readiness poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {
   readonly view: AgreedView;
@@ -98,7 +100,7 @@ export class Director {
     if (record.result !== undefined) {
       const { outcome, error } = record.result;
       if (phase === "teardown" || outcome === "passed") return null;
-      return aborted({ cause: outcome === "aborted" ? "script" : "setup", reason: error }, nowMs);
+      return aborted({ cause: CAUSE_OF_OUTCOME[outcome], reason: error }, nowMs);
     }
     const failed = (error: string): Change => ({
       [phase]: { ...record, result: { outcome: "failed", endedAtMs: nowMs, data: null, error } },

@@ -102,7 +102,8 @@ function endOf(
     else if (message.kind === "log") log.add(message.line);
     else if (message.kind === "left-out") log.leaveOut(message.lines);
     else if (message.kind === "samples") onSamples?.(message.batch);
-    else if (message.kind === "abort") resolve({ outcome: "aborted", data: null, error: message.reason });
+    else if (message.kind === "abort")
+      resolve({ outcome: message.why === "unsent" ? "incomplete" : "aborted", data: null, error: message.reason });
     else resolve(message.end);
   });
   thread.on("error", (error) => fail(`crashed: ${error instanceof Error ? error.message : String(error)}`));

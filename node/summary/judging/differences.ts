@@ -70,11 +70,13 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
 
 /** An agent that stops the test at a variable gives its own reason, because the test may not have reported anything yet. */
 export function differencesOf(summary: Summary): Reason[] {
-  const { abort, differences = [] } = summary;
+  const { abort, teardown, differences = [] } = summary;
   const byKind = Map.groupBy(differences, ({ kind }) => kind);
-  if (abort?.cause !== "unsent") return explained(byKind, summary);
+  const ofTeardown = teardown?.outcome === "incomplete" ? teardown.error : undefined;
+  const reason = abort?.cause === "unsent" ? abort.reason : ofTeardown;
+  if (reason === undefined) return explained(byKind, summary);
   byKind.delete("variable");
-  return [...plain(printable(abort.reason)), ...explained(byKind, summary)];
+  return [...explained(byKind, summary), ...plain(printable(reason))];
 }
 
 function explained(byKind: ReadonlyMap<Kind, readonly { name: string }[]>, summary: Summary): Reason[] {

@@ -74,7 +74,8 @@ function endCase(summary: Summary, warnings: readonly Warning[]): Case {
 /** Returns the cases of setup, of teardown and of `exec.test.fail()`, for a run that has them. */
 function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
   const phases = phasesOf(summary).map(([name, { outcome, error }]): Case => {
-    if (outcome === "failed" || outcome === "aborted") return { name, failure: onOneLine(error ?? outcome) };
+    if (outcome === "failed" || outcome === "aborted" || outcome === "incomplete")
+      return { name, failure: onOneLine(error ?? outcome) };
     return { name, failure: null, skipped: outcome === "passed" ? null : outcome };
   });
   const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };

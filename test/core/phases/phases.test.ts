@@ -98,6 +98,7 @@ describe("a run with phases", () => {
       107,
     ],
     ["calls test.abort()", { outcome: "aborted", error: "no" }, "script", 108],
+    ["reads a variable that was not sent", { outcome: "incomplete", error: "add --include-env A" }, "unsent", 111],
     ["returns too many bytes", { data: `"${"é".repeat(MAX_SETUP_DATA_BYTES / 2)}"` }, "setup", 107],
   ])
     it(`has neither load nor teardown if its setup ${name}`, () => {
@@ -115,6 +116,7 @@ describe("a run with phases", () => {
     [{ outcome: "failed", error: "too slow", timedOut: true }, 101],
     [{ outcome: "failed", error: "teardown timed out after 60 s" }, 107],
     [{ outcome: "aborted", error: "no" }, 108],
+    [{ outcome: "incomplete", error: "add --include-env A" }, 111],
   ])
     it(`exits with ${code} if its teardown ends with "${result.error}"`, () => {
       const solo = new Solo().start();
