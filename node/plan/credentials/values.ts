@@ -1,7 +1,7 @@
 // Decides which values are credentials. Every source of a run, and `job`, asks `credentialsIn`.
 
 import { percentDecoded } from "../../common/percent-decoded.ts";
-import { isCredentialName, isSureName, looksRandom, MASK, maskText } from "../syntax/secrets.ts";
+import { beginsAsCredential, isCredentialName, isSureName, looksRandom, MASK, maskText } from "../syntax/secrets.ts";
 import { basicLoginOf, cookiesIn } from "./headers.ts";
 
 /** Each value takes about 100 bytes and a microsecond in every load thread, so one source gives no more than this. */
@@ -20,6 +20,11 @@ const SCHEME = /^(?:Bearer|Basic|Token) +/i;
 const ANY_SCHEME = /^[A-Za-z][\w-]* +(?=.)/;
 /** A shorter cookie is taken for a setting, such as a language, unless it is named like a credential. */
 const MIN_COOKIE_CHARS = 12;
+/** Matches one word that is long enough for a token, and is no path. */
+const LONG_WORD = /^(?![/~.])[\w.~+/=-]{16,}$/;
+/** Matches a JSON Web Token, or a token whose issuer marks it with a prefix so that it can be found under any name. */
+const MARKED_TOKEN =
+  /^(?:eyJ[\w-]{8,}\.|gh[opsur]_|github_pat_|glpat-|[rs]k_(?:live|test)_|whsec_|sk-|xox[abpr]-|AIza|npm_|hf_|pypi-|hvs\.)/;
 const COMMAND_LINE_FLAG = /^-(?:[JDG]|-)([\w.-]+)=(.*)$/s;
 const NAME_AT_END = /([\w.%[\]-]+)(?:=|"\s*:\s*")$/;
 
@@ -31,7 +36,11 @@ export function credentialsIn(name: string, value: string): string[] {
   if (value.length > MAX_CHARS) return [];
   if (isCookies(name, value))
     return cookiesOf(value).flatMap(([key, text]) => credentialsIn(isCredentialName(key) ? key : "key", text));
-  if (!isCredentialName(name)) return insideOf(value);
+  if (!isCredentialName(name)) {
+    const token = value.replace(SCHEME, "");
+    const isToken = LONG_WORD.test(token) && (MARKED_TOKEN.test(token) || beginsAsCredential(name));
+    return isToken && looksRandom(token) ? partsOf(name, value) : insideOf(value);
+  }
   const path = WEB_URL.exec(value)?.[1];
   if (path !== undefined) return [...insideOf(value), ...path.split("/").filter(looksRandom)];
   const isPath = PATH.test(value) && (name === "PWD" || !/[A-Z]/.test(value.slice(1)));
@@ -112,12 +121,14 @@ export class Found {
   add(name: string, value: unknown): void {
     if (this.isFull || (typeof value !== "string" && typeof value !== "number")) return;
     const text = String(value);
-    if (!this.isNamed(name) && (!mayHaveInside(text) || this.#texts++ >= MAX_TEXTS)) return;
+    const isLikely = this.isNamed(name) || MARKED_TOKEN.test(text);
+    if (!isLikely && (!mayHaveInside(text) || this.#texts++ >= MAX_TEXTS)) return;
     for (const credential of this.#rule(name, text)) this.#values.add(credential);
   }
 
+  /** Returns true if the values under this name are worth asking the rule about. */
   isNamed(name: string): boolean {
-    return this.#names.getOrInsertComputed(name, isCredentialName);
+    return this.#names.getOrInsertComputed(name, () => isCredentialName(name) || beginsAsCredential(name));
   }
 
   /** Adds all that is in plain data. The items of a list such as `tokens`, and the cells of a table, have names too. */
@@ -126,7 +137,10 @@ export class Found {
     else if (depth > 100) return this;
     else if (Array.isArray(data)) for (const item of data) this.addAll(item, name.replace(/s$/, ""), depth + 1);
     else {
-      const { fields, rows, name: ownName, value } = data as Record<string, unknown>;
+      const { fields, rows, name: ownName, value, kind, values } = data as Record<string, unknown>;
+      // A plan's step `set` holds its variables as pairs.
+      if (kind === "set" && Array.isArray(values))
+        for (const pair of values) if (Array.isArray(pair)) this.addAll(pair[1], String(pair[0]), depth + 1);
       const isTable = Array.isArray(fields) && Array.isArray(rows);
       if (isTable) this.addRows(fields.map(String), rows);
       if (typeof ownName === "string") this.add(ownName, value);

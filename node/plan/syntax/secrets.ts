@@ -28,6 +28,15 @@ export function isCredentialName(name: string): boolean {
   return endsInCredential(words) || (words.some((word) => ANY_WORD.test(word)) && !HARMLESS.test(words.join("")));
 }
 
+/** A name with one of these last words says which credential or whose it is, and holds none. */
+const IDENTIFIES = /^(?:u?u?id|guid|name|host|address|hash|sha)$/;
+
+/** Returns true if a credential's name is followed by other words, as in `TOKEN_ADMIN`. Only the value can then tell. */
+export function beginsAsCredential(name: string): boolean {
+  const words = wordsOf(name);
+  return !IDENTIFIES.test(words.at(-1) ?? "") && words.some((_, i) => endsInCredential(words.slice(0, i)));
+}
+
 function endsInCredential(words: readonly string[]): boolean {
   const joined = words.join("");
   return !HARMLESS.test(joined) && (LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined));

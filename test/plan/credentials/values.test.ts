@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Credentials } from "../../../node/engine/recording/credentials.ts";
 import { maskOf } from "../../../node/plan/credentials/mask.ts";
-import { credentialsOfFiles, credentialsOfSetup } from "../../../node/plan/credentials/sources.ts";
+import { credentialsOfFiles, credentialsOfPlan, credentialsOfSetup } from "../../../node/plan/credentials/sources.ts";
 import { credentialsIn } from "../../../node/plan/credentials/values.ts";
+import { parsePlan } from "../../../node/plan/parse.ts";
 
 test("a value is a credential by its name, or has one inside", () => {
   for (const [name, value, expected] of [
@@ -29,6 +30,17 @@ test("a value is a credential by its name, or has one inside", () => {
     ["password", "user-{{ vu }}", []],
     ["DB_PASSWORD", "a://b1c2d3e4", ["a://b1c2d3e4"]],
     ["HOOK_SECRET", "https://chat.test/hooks/4f9a1c77e2b0", ["4f9a1c77e2b0"]],
+    ["API_KEY_PROD", "4f9a1c77e2b04d5f", ["4f9a1c77e2b04d5f"]],
+    ["tokenAdmin", "4f9a1c77e2b04d5f", ["4f9a1c77e2b04d5f"]],
+    ["AUTH_HEADER", "Bearer 4f9a1c77e2b04d5f", ["4f9a1c77e2b04d5f"]],
+    ["GH_PAT", "ghp_4f9a1c77e2b04d5f", ["ghp_4f9a1c77e2b04d5f"]],
+    ["STRIPE", "sk_live_4f9a1c77e2b04d5f", ["sk_live_4f9a1c77e2b04d5f"]],
+    ["AUTH_TENANT_ID", "4f9a1c77e2b04d5f", []],
+    ["AUTH_URL", "https://login.test/4f9a1c77e2b04d5f", []],
+    ["AUTH_FLOW", "authorization-code-with-pkce", []],
+    ["SSH_AUTH_SOCK", "/tmp/ssh-Xk29aQ7rT1bz/agent.4711", []],
+    ["ORDER", "4f9a1c77e2b04d5f", []],
+    ["LOCALE", "sk-central-bratislava", []],
     ["PROJECT_KEY", "shop-in-europe", []],
     ["key", "photos/2026/beach1.jpg", []],
     ["DESKTOP_SESSION", "ubuntu-wayland", []],
@@ -40,6 +52,13 @@ test("a value is a credential by its name, or has one inside", () => {
     ["HOST", "https://shop.test/?page=2", []],
   ])
     assert.deepEqual(credentialsIn(name, value), expected, `${name}=${value}`);
+});
+
+test("the credentials of a plan include those that a step sets", () => {
+  const flow = [{ set: { password: "4f9a1c77e2b0", colour: "7c2e9b11d4a8" } }, { get: "/{{ password }}/{{ colour }}" }];
+  const scenarios = { one: { executor: "constant-vus", vus: 1, duration: "1s", flow } };
+  const { plan } = parsePlan(JSON.stringify({ name: "a", target: "http://shop.test", scenarios }));
+  assert.deepEqual(credentialsOfPlan(plan), ["4f9a1c77e2b0"]);
 });
 
 test("a short or common value garbles no name and no number", () => {
