@@ -19,7 +19,7 @@ for (const [name, heldBack, expected] of [
   ["two ceilings that together take too much", [held("rate", 6), held("duration", 0, 6)], [2, 0]],
 ])
   it(`judges ${name}`, () => {
-    const summary = { heldBack, iterations, scenarios: { one: {} } };
+    const summary = { heldBack, iterations, scenarios: { one: {} }, agents: { reported: 1 } };
     assert.deepEqual([muchHeldBack(summary).length, littleHeldBack(summary).length], expected);
   });
 
@@ -27,4 +27,11 @@ it("names gracefulStop only if scenarios may overlap", () => {
   const textOf = (scenarios) => muchHeldBack({ heldBack: [held("vus", 50)], iterations, scenarios })[0].text;
   assert.match(textOf({ one: {}, two: {} }), /gracefulStop/);
   assert.doesNotMatch(textOf({ one: {} }), /gracefulStop/);
+});
+
+it("says that a ceiling on the rate is divided only if the run had several agents", () => {
+  const textOf = (reported) =>
+    muchHeldBack({ heldBack: [held("rate", 50)], iterations, scenarios: {}, agents: { reported } })[0].text;
+  assert.match(textOf(3), /each agent has as much of the ceiling as of the VUs/);
+  assert.doesNotMatch(textOf(1), /each agent/);
 });

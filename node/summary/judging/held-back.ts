@@ -8,7 +8,7 @@ import type { Reason } from "./reason.ts";
 
 const ADVICE = { rate: "set a rate or add pauses", vus: "ask for less", duration: "shorten the iterations" } as const;
 
-function heldBack({ heldBack = [], iterations, scenarios }: Summary): Reason[] {
+function heldBack({ heldBack = [], iterations, scenarios, agents }: Summary): Reason[] {
   const missed = heldBack.reduce((sum, one) => sum + one.missedIterations, 0);
   return heldBack.map((one) => {
     const { kind, vuSeconds, missedIterations } = one;
@@ -21,7 +21,9 @@ function heldBack({ heldBack = [], iterations, scenarios }: Summary): Reason[] {
     const share = `held back ${percent(fraction)} of the load`;
     const mayOverlap = kind === "vus" && Object.keys(scenarios).length > 1;
     const advice = `${ADVICE[kind]}${mayOverlap ? ", shorten the gracefulStop of scenarios that overlap" : ""}`;
-    const text = `${ceilingText(one)} ${share}: ${what}; ${advice}, or have the swarm's operator raise the ceiling`;
+    // The swarm may stay below the ceiling while the agent with the fastest VUs is at its part.
+    const parts = kind === "rate" && agents.reported > 1 ? "; each agent has as much of the ceiling as of the VUs" : "";
+    const text = `${ceilingText(one)} ${share}: ${what}${parts}; ${advice}, or have the swarm's operator raise the ceiling`;
     return { text, brief: `${flagText(one)} ${share}`, fraction };
   });
 }
