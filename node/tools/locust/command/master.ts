@@ -45,6 +45,11 @@ function withQuitting<L extends LoadedLocustfile>(loaded: L): L {
   return withSettings(loaded, { quitting: true, logsOutput: true });
 }
 
+/** `names` has only the names of the master's kind, so a file of any other kind than `events` may listen too. */
+function mayUseQuitting({ master }: LoadedLocustfile): boolean {
+  return master !== undefined && (master.hasGate || master.kind !== "events" || master.names.includes("quitting"));
+}
+
 /** Notes in the plan that a command follows the run, and so judges the exit code that the locustfile sets. */
 export function asFollowed<L extends LoadedLocustfile>(loaded: L): L {
   return settingsOf(loaded.plan).skipsExitCode ? withSettings(loaded, { skipsExitCode: undefined }) : loaded;
@@ -67,12 +72,12 @@ export async function followAsMaster<L extends LoadedLocustfile>(
   const given = asFollowed(unfollowed);
   const letters = new Letters(io, given);
   const options = { ...usual, sharedFiles: letters.sharedFiles, python, warn: (text: string) => warn(text, io) };
-  // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to test events
-  // and sets no exit code.
-  const needsCode = options.locustReporter === undefined && given.master?.hasGate === true;
-  const isWanted = options.locustReporter !== undefined || needsCode || given.master?.kind !== "events";
+  // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to the events of a
+  // test, which each process fires.
+  const needsQuitting = options.locustReporter === undefined && mayUseQuitting(given);
+  const isWanted = options.locustReporter !== undefined || needsQuitting;
   const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? {
-    loaded: needsCode ? withQuitting(given) : given,
+    loaded: needsQuitting ? withQuitting(given) : given,
     job: null,
   };
   if (job !== null && job.kind !== "events")

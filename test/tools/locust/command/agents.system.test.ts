@@ -88,6 +88,30 @@ def gate(environment, **_):
     assert.deepEqual([code, /a condition was skipped/.test(stdout)], [111, true], stdout);
   });
 
+  it("run calls a listener of quitting that sets no exit code, alone and on a swarm", async () => {
+    const file = `from urllib.request import urlopen
+from locust import HttpUser, constant, events, task
+class Visitor(HttpUser):
+    wait_time = constant(60)
+    @task
+    def visit(self):
+        self.client.get("/")
+@events.quitting.add_listener
+def clean_up(environment, **_):
+    urlopen(environment.host + "/quitting")
+`;
+    // As in Locust, each of the three workers and the master call it.
+    for (const [where, calls] of [
+      ["", 1],
+      [to, 4],
+    ]) {
+      using target = await startTarget();
+      const line = `run tidy.py --vus 3 --spawn-rate 9 --duration 2s --target ${target.url} ${where}`;
+      const { stderr } = await ours(line.trim(), { ...place, cwd: folderWith({ "tidy.py": file }) });
+      assert.equal(target.received.filter((each) => each === "GET /quitting").length, calls, stderr);
+    }
+  });
+
   it("sends the variables that a file reads, and takes none of its own names for Locust's", async () => {
     using target = await startTarget();
     const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag --include-env LATE ${to}`).replace("HOST", target.url);
