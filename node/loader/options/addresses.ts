@@ -4,11 +4,14 @@ const NAME_OF_ADDRESS = /(?:^|[_.-])(?:HOST(?:NAME)?|ENDPOINT|UR[LI]|ADDR(?:ESS)
 /** Matches a URL, an IPv4 address, a host with a port, and a host in a usual domain. Other words with dots may be files. */
 const ADDRESS =
   /^\w[\w+:]*:\/\/|^(?:\d+(?:\.\d+){3}|localhost|[\w.-]+\.(?:[a-z]+:\d+|com|net|org|io|dev|cloud|internal|local|test|example))(?:$|[:/,])/;
+/** A version of four numbers looks like an IPv4 address. */
+const NAME_OF_VERSION = /(?:^|[_.-])(?:VERSION|VER|RELEASE|BUILD|TAG)$/i;
 /** Libraries read these to describe the machine or to reach the network, which is an agent's own affair. */
 const OF_THE_SURROUNDINGS = /^KUBERNETES_|_proxy$/i;
 
 export function holdsAddress(name: string, value: string): boolean {
-  return (NAME_OF_ADDRESS.test(name) || ADDRESS.test(value)) && !OF_THE_SURROUNDINGS.test(name);
+  const looksLikeOne = ADDRESS.test(value) && !NAME_OF_VERSION.test(name);
+  return (NAME_OF_ADDRESS.test(name) || looksLikeOne) && !OF_THE_SURROUNDINGS.test(name);
 }
 
 const PREFIXES = {

@@ -3,7 +3,9 @@
 import { usageError } from "../../common/errors.ts";
 import { VARIABLE_NAME } from "../../engine/recording/misses.ts";
 import { hashOfName, OF_ADDRESS, OF_USERS_ADDRESS, UNSENT } from "../../engine/recording/unsent.ts";
+import { credentialsIn } from "../../plan/credentials/values.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import { holdsAddress, isUsersAddress } from "./addresses.ts";
 import type { Place } from "./spec.ts";
 
@@ -102,6 +104,11 @@ const OF_THE_MACHINE = new RegExp(
 );
 
 export const describesMachine = (name: string): boolean => OF_THE_MACHINE.test(name) || OF_ONE_MACHINE.test(name);
+
+/** Returns true if a variable may be sent because common words of the code spell its name, which they can do by chance. */
+export function mayBeGuessed(name: string, value = ""): boolean {
+  return !describesMachine(name) && !isCredentialName(name) && credentialsIn(name, value).length === 0;
+}
 
 /** The variables of a shell may fill this much of a plan. The rest is left for the test. */
 const MAX_SHELL_BYTES = LIMITS.textBytes / 2;

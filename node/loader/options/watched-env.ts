@@ -2,8 +2,7 @@
 //
 // Code that copies or lists the variables asks for no name. It gets those that it has as a word, in any form.
 
-import { isCredentialName } from "../../plan/syntax/secrets.ts";
-import { describesMachine, type Variables } from "./environment.ts";
+import { describesMachine, mayBeGuessed, type Variables } from "./environment.ts";
 
 /** An opened file up to this size may hold settings, so its words count. A larger one has data, which would match by chance. */
 const MAX_SETTINGS_BYTES = 64 * 1024;
@@ -85,16 +84,13 @@ export class WatchedEnv {
     const foldedWords = new Set(CHANGES_CASE.test(this.#watch.code) ? words.values().map(folded) : []);
     const isWord = (part: string): boolean => words.has(part) || foldedWords.has(folded(part));
     const quoted = new Set(text.match(QUOTED_WORD)?.map(folded));
-    // Two common words can meet by chance, so they take no credential. They would also change the plan of upgraded agents.
-    const isJoined = (name: string): boolean =>
-      !isShared &&
-      name.includes("_") &&
-      name.split("_").every((part) => quoted.has(folded(part))) &&
-      !isCredentialName(name);
-    // A name of one word, such as TOKEN, would match in lower case by chance.
+    const isSpelt = (name: string): boolean =>
+      name.includes("_") ? name.split("_").every((part) => quoted.has(folded(part))) : isWord(name);
+    // A guess would change the plan of upgraded agents.
+    const isGuessed = (name: string): boolean => !isShared && isSpelt(name) && mayBeGuessed(name, system[name]);
     const isNamed = (name: string): boolean =>
       (name.includes("_") ? isWord(name) : words.has(name)) ||
-      isJoined(name) ||
+      isGuessed(name) ||
       prefixes.some((prefix) => name.startsWith(prefix)) ||
       suffixes.some((suffix) => name.endsWith(suffix) && isWord(name.slice(0, -suffix.length)));
     for (const name of Object.keys(system)) {

@@ -77,6 +77,13 @@ it("a listing does no harm in an ordinary shell or CI job", () => {
     DBUS_SESSION_BUS_ADDRESS DEBUGINFOD_URLS LOCUST_HOST K6_PROMETHEUS_RW_SERVER_URL KUBERNETES_SERVICE_HOST DB_SERVICE_HOST
     DB_PORT DB_PORT_5432_TCP_ADDR`.split(/\s+/);
   const addresses = Object.fromEntries(names.map((name) => [name, "https://other.example"]));
-  const others = { EDITOR: "notepad.exe", IMAGE: "node:26", SHOP_URL: "", HOSTNAME: "box", HOST: "box" };
+  const others = {
+    EDITOR: "notepad.exe",
+    IMAGE: "node:26",
+    APP_VERSION: "1.2.3.4",
+    SHOP_URL: "",
+    HOSTNAME: "box",
+    HOST: "box",
+  };
   assert.equal(listingIn({ ...addresses, ...others }, assert.fail), null);
 });

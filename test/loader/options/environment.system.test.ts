@@ -84,6 +84,21 @@ for (const code of [
   it(`a script gets those whose name it converts or puts together: ${code}`, async () =>
     assert.deepEqual(await sentWith("k6.js", ofK6("", code)), WANTED));
 
+const OF_ONE_WORD = { ...SHELL, STAGE: "staging", PAYMENTS: "sk_live_4f9a1c77e2b04d5f", EDITOR: "vi" };
+
+it("a script that lowers the case of all names gets one of a single word, unless it holds a credential", async () => {
+  const code = `const all = Object.fromEntries(Object.entries(ENV).map(([k, v]) => [k.toLowerCase(), v]));
+    use(all.stage, "secret", "payments", "path")`;
+  assert.deepEqual(await sentWith("k6.js", ofK6("", code), {}, "user", OF_ONE_WORD), { STAGE: "staging" });
+});
+
+it("a locustfile that lowers the case of all names does too", { skip: LOCUST_2.skip }, async () => {
+  const source = `import os\nfrom locust import User, task\nclass Visitor(User):\n    @task\n    def visit(self):
+        print({k.lower(): v for k, v in os.environ.items()}["stage"], "secret", "payments", "path")\n`;
+  const [files, options] = [{ "locustfile.py": source }, { python: LOCUST_2.python }];
+  assert.deepEqual(await sentWith("locustfile.py", files, options, "user", OF_ONE_WORD), { STAGE: "staging" });
+});
+
 for (const head of [
   "const { env } = process",
   'const { env } = require("node:process")',

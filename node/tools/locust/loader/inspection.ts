@@ -44,7 +44,7 @@ export interface Inspection {
   readonly shape: unknown;
   /**
    * The environment variables that the locustfiles read: exact `names`, `prefixes` of names that they may read, and names that
-   * can be `joined` of their strings. `ofFiles` have a value in the test's own files.
+   * can be `joined` of their words. `ofFiles` have a value in the test's own files.
    */
   readonly variables: Readonly<Record<"names" | "prefixes" | "joined" | "ofFiles", readonly string[]>>;
   /** What Locust's configuration files and variables set. Only `inspect` gives this, and only for a user. */

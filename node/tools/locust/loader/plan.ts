@@ -5,9 +5,14 @@ import { usageError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/programs/find-python.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, filesIn, withProjectFiles } from "../../../loader/files/project-files.ts";
-import { includedVariables, picked, systemVariables, withUnsent } from "../../../loader/options/environment.ts";
+import {
+  includedVariables,
+  mayBeGuessed,
+  picked,
+  systemVariables,
+  withUnsent,
+} from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
-import { isCredentialName } from "../../../plan/syntax/secrets.ts";
 import { MASTER_KINDS } from "../plan/types.ts";
 import { mayTravel, OF_FILES, REPLACEABLE } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
@@ -109,9 +114,8 @@ function masterOf({ master }: Inspection, chosen: string | null): Inspection["ma
 /** Returns the user's values of the environment variables that the locustfiles read, unless --env sets them. */
 function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: Written): Variables {
   const matched = Object.keys(shell).filter((name) => variables.prefixes.some((prefix) => name.startsWith(prefix)));
-  // Two common words can meet by chance, so they send no credential.
-  const joined = variables.joined.filter((name) => !isCredentialName(name));
-  const read = [...new Set([...variables.names, ...matched, ...joined])].sort();
+  const guessed = variables.joined.filter((name) => mayBeGuessed(name, shell[name]));
+  const read = [...new Set([...variables.names, ...matched, ...guessed])].sort();
   const names = read.filter((name) => mayTravel(name) && !Object.hasOwn(env, name));
   const lacking = names.filter((name) => shell[name] === undefined);
   const ofFiles = variables.ofFiles.filter((name) => mayTravel(name) && shell[name] === undefined);
@@ -125,10 +129,10 @@ function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: 
 /** Returns the warning for a run without a master, such as a detached run, or null if the locustfile needs none. */
 export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   if (master === undefined) return null;
+  if (master.kind === "events" && master.hasGate)
+    return "this run has no master, so the exit code that the locustfile sets is not judged, and the run cannot pass";
   if (master.kind === "events")
-    return master.hasGate
-      ? "this run has no master, so the exit code that the locustfile sets is not judged, and the run cannot pass"
-      : null;
+    return master.names.includes("quitting") ? "this run has no master, so no listener of quitting is called" : null;
   return (
     `the locustfile uses ${master.names.join(", ")}, but this run has no master, so each process acts as a Locust ` +
     "of its own; only loadswarm locust, run and publish are masters, and not with --detach"

@@ -128,10 +128,14 @@ class Reads:
         joined: list[str] = []
         # A copy of the variables is read by names in any form, such as attributes, keywords or parts of a format.
         if is_computed:
-            names |= _named_by(_words_in(files), self._inherited)
+            words = _words_in(files)
+            folded = set(map(_folded, words)) if words & {"lower", "upper", "casefold"} else set()
+            names |= _named_by(words, folded, self._inherited)
             upper = {text.upper() for text in texts}
             joined = sorted(
-                name for name in self._inherited if "_" in name.strip("_") and upper >= {*name.upper().split("_")}
+                name
+                for name in self._inherited
+                if (upper >= {*name.upper().split("_")} if "_" in name.strip("_") else name.lower() in folded)
             )
             names |= {text for text in self._inherited & texts if "-" in text or "." in text}
         # pydantic-settings puts its `env_prefix` before each field, and ignores the case.
@@ -153,9 +157,8 @@ def _defined_in(files: list[str]) -> set[str]:
     return names
 
 
-def _named_by(words: set[str], variables: set[str]) -> set[str]:
-    """Returns the variables that are a word or two joined ones, or in another case if the code changes cases."""
-    folded = {_folded(word) for word in words} if words & {"lower", "upper", "casefold"} else set()
+def _named_by(words: set[str], folded: set[str], variables: set[str]) -> set[str]:
+    """Returns the variables that are a word or two joined ones, also in the case that `folded` has."""
     suffixes = [word for word in words if word.startswith("_") and _LIKE_A_NAME.fullmatch(word[1:])]
 
     def is_named(name: str) -> bool:
