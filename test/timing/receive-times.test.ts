@@ -48,7 +48,8 @@ async function pair(t, { isTls = false, hasOwnBuffer = true, onRead = () => {} }
   await until("a timestamp", async () => {
     send();
     block(3);
-    await sleep(5);
+    // A read that came after the last round would be taken for that of the test's first write.
+    await until("the read", () => reads.length > 0);
     return reads.splice(0).at(-1)?.isStamped;
   });
   return { client, far, reads, send, timer };
