@@ -29,7 +29,7 @@ class Buyer(HttpUser):
         cache.exists() or cache.write_text("new")
         cache.read_text()
         path = pathlib.Path("data") / f"{1000 - 1}.txt"
-        parts = [path.read_text() if path.exists() else "none", len(glob.glob("data/*.txt")), os.getenv("late".upper())]
+        parts = [path.read_text() if path.exists() else "none", len(glob.glob("data/*.txt")), os.getenv("ETAL"[::-1])]
         rows.write(f"{self.client.get('/' + '/'.join(map(str, parts))).status_code}\\n")
 `;
 

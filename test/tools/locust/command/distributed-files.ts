@@ -89,7 +89,7 @@ ${userWith("self.client.get(pages[0])")}`,
 TENANT = os.getenv("TENANT", "default")
 class Settings:
     worker_count = test_start = 3
-${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ["GIVEN"], os.getenv("late".upper(), "unset")]))
+${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ["GIVEN"], os.getenv("ETAL"[::-1], "unset")]))
         self.client.get("/".join(["", os.getenv("AWS_SECRET_ACCESS_KEY", "withheld"), os.environ["SHOP_TOKEN"]]))
         self.environment.process_exit_code = Settings.worker_count`)}`,
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),

@@ -134,7 +134,7 @@ class Reads:
             upper = {text.upper() for text in texts}
             joined = sorted(
                 name
-                for name in self._inherited
+                for name in self._inherited - names
                 if (upper >= {*name.upper().split("_")} if "_" in name.strip("_") else name.lower() in folded)
             )
             names |= {text for text in self._inherited & texts if "-" in text or "." in text}
