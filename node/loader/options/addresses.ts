@@ -6,12 +6,13 @@ const ADDRESS =
   /^\w[\w+:]*:\/\/|^(?:\d+(?:\.\d+){3}|localhost|[\w.-]+\.(?:[a-z]+:\d+|com|net|org|io|dev|cloud|internal|local|test|example))(?:$|[:/,])/;
 /** A version of four numbers looks like an IPv4 address. */
 const NAME_OF_VERSION = /(?:^|[_.-])(?:VERSION|VER|RELEASE|BUILD|TAG)$/i;
+const FOUR_NUMBERS = /^\d+(?:\.\d+){3}$/;
 /** Libraries read these to describe the machine or to reach the network, which is an agent's own affair. */
 const OF_THE_SURROUNDINGS = /^KUBERNETES_|_proxy$/i;
 
 export function holdsAddress(name: string, value: string): boolean {
-  const looksLikeOne = ADDRESS.test(value) && !NAME_OF_VERSION.test(name);
-  return (NAME_OF_ADDRESS.test(name) || looksLikeOne) && !OF_THE_SURROUNDINGS.test(name);
+  if (NAME_OF_VERSION.test(name) && FOUR_NUMBERS.test(value)) return false;
+  return (NAME_OF_ADDRESS.test(name) || ADDRESS.test(value)) && !OF_THE_SURROUNDINGS.test(name);
 }
 
 const PREFIXES = {

@@ -63,6 +63,7 @@ for (const [name, value] of Object.entries({
   MY_TARGET: "10.0.0.7:8080",
   SHOP: "shop.example.com",
   GOODS_HOST: "goods",
+  RELEASE: "https://release.example",
   ORDER_SERVICE_HOST: "orders",
 }))
   it(`a listing stops a test if ${name}=${value} stays behind`, () => {
