@@ -3,7 +3,7 @@
 import type { Ceiling } from "../plan/schedule/ceilings.ts";
 import type { Factor } from "../plan/schedule/scaling.ts";
 import type { Stripe } from "../plan/schedule/stripe.ts";
-import type { Phase, Plan } from "../plan/types.ts";
+import type { Phase, PhaseOutcome, Plan } from "../plan/types.ts";
 
 export type MemberId = string;
 export type RunId = string;
@@ -213,10 +213,7 @@ export interface RunRecord {
   readonly control: RunControl;
 }
 
-export type { Phase };
-
-/** The outcome is "aborted" after `test.abort()`, and "incomplete" if the code read a variable that was not sent. */
-export type PhaseOutcome = "passed" | "failed" | "aborted" | "incomplete";
+export type { Phase, PhaseOutcome };
 
 export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
 

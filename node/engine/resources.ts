@@ -2,7 +2,7 @@
 
 import { SETUP_FILE_KEY, setupFileOf } from "../common/setup-file.ts";
 import type { Series } from "../metrics/series/series.ts";
-import type { AbortKind, Phase } from "../plan/types.ts";
+import type { AbortKind, Phase, PhaseOutcome } from "../plan/types.ts";
 
 /** These inputs are plain data, so that they can be posted to a thread. */
 export interface RunInputs {
@@ -54,8 +54,7 @@ export interface RunResources extends RunInputs {
 export type { Phase };
 
 export interface PhaseResult {
-  /** The outcome is "aborted" after `test.abort()`, and "incomplete" if the code read a variable that was not sent. */
-  readonly outcome: "passed" | "failed" | "aborted" | "incomplete";
+  readonly outcome: PhaseOutcome;
   /** This is the JSON text that setup returned, or null. */
   readonly data: string | null;
   /** The error message with secrets masked, or "" if the phase passed. */

@@ -115,6 +115,9 @@ export interface Prometheus {
 /** What one agent does for the whole run, besides the load. */
 export type Phase = "setup" | "renew" | "teardown";
 
+/** The outcome is "aborted" after `test.abort()`, and "incomplete" if the code read a variable that was not sent. */
+export type PhaseOutcome = "passed" | "failed" | "aborted" | "incomplete";
+
 /** Why a test's code has ended its run: it asked for that, it threw, or it read a variable that stayed with its user. */
 export type AbortKind = "deliberate" | "exception" | "unsent";
 

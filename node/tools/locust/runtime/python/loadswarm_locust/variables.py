@@ -158,7 +158,7 @@ def _defined_in(files: list[str]) -> set[str]:
 
 
 def _named_by(words: set[str], folded: set[str], variables: set[str]) -> set[str]:
-    """Returns the variables that are a word or two joined ones, also in the case that `folded` has."""
+    """Returns the variables that are a word or two joined ones. `folded` has the words that match in any case."""
     suffixes = [word for word in words if word.startswith("_") and _LIKE_A_NAME.fullmatch(word[1:])]
 
     def is_named(name: str) -> bool:
