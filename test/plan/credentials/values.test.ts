@@ -7,6 +7,7 @@ import { maskOf } from "../../../node/plan/credentials/mask.ts";
 import { credentialsOfFiles, credentialsOfPlan, credentialsOfSetup } from "../../../node/plan/credentials/sources.ts";
 import { credentialsIn } from "../../../node/plan/credentials/values.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { flow } from "../plan-text.ts";
 
 test("a value is a credential by its name, or has one inside", () => {
   for (const [name, value, expected] of [
@@ -55,9 +56,8 @@ test("a value is a credential by its name, or has one inside", () => {
 });
 
 test("the credentials of a plan include those that a step sets", () => {
-  const flow = [{ set: { password: "4f9a1c77e2b0", colour: "7c2e9b11d4a8" } }, { get: "/{{ password }}/{{ colour }}" }];
-  const scenarios = { one: { executor: "constant-vus", vus: 1, duration: "1s", flow } };
-  const { plan } = parsePlan(JSON.stringify({ name: "a", target: "http://shop.test", scenarios }));
+  const set = { password: "4f9a1c77e2b0", colour: "7c2e9b11d4a8" };
+  const { plan } = parsePlan(flow({ set }, { get: "/{{ password }}/{{ colour }}" }));
   assert.deepEqual(credentialsOfPlan(plan), ["4f9a1c77e2b0"]);
 });
 
