@@ -1,7 +1,7 @@
 // Remembers the credentials that a thread has captured lately, and finds them in a text.
 
-import { isCommon } from "../../plan/credentials/values.ts";
-import { isCredentialName } from "../../plan/syntax/secrets.ts";
+import { isCommon, isToken } from "../../plan/credentials/values.ts";
+import { beginsAsCredential, isCredentialName } from "../../plan/syntax/secrets.ts";
 
 /** At least this many of the latest values are kept, and at most twice as many. Each takes its length in memory. */
 const MAX_VALUES = 2000;
@@ -17,8 +17,11 @@ function hashBefore(text: string, end: number): number {
   return hash;
 }
 
+/** What the name of a variable tells about its values. Unless it is certain, the value decides. */
+type Naming = "certain" | "suggested" | "ordinary";
+
 export class Captured {
-  readonly #isCredential = new Map<string, boolean>();
+  readonly #namings = new Map<string, Naming>();
   #newer = new Map<number, string[]>();
   #older = new Map<number, string[]>();
   #count = 0;
@@ -29,17 +32,18 @@ export class Captured {
 
   /** These variables hold credentials whatever their names are. */
   expect(variables: Iterable<string>): void {
-    for (const variable of variables) this.#isCredential.set(variable, true);
+    for (const variable of variables) this.#namings.set(variable, "certain");
   }
 
   /** This is called for every capture. */
   add(variable: string, value: string): void {
-    let isCredential = this.#isCredential.get(variable);
-    if (isCredential === undefined) {
-      isCredential = isCredentialName(variable);
-      if (this.#isCredential.size < MAX_NAMES) this.#isCredential.set(variable, isCredential);
+    let naming = this.#namings.get(variable);
+    if (naming === undefined) {
+      naming = isCredentialName(variable) ? "certain" : beginsAsCredential(variable) ? "suggested" : "ordinary";
+      if (this.#namings.size < MAX_NAMES) this.#namings.set(variable, naming);
     }
-    if (!isCredential || value.length < END_CHARS || value.length > MAX_CHARS) return;
+    if (value.length < END_CHARS || value.length > MAX_CHARS) return;
+    if (naming !== "certain" && !isToken(value, naming === "suggested")) return;
     const hash = hashBefore(value, value.length);
     if (this.#newer.get(hash)?.at(-1) === value) return;
     if (this.#count++ === MAX_VALUES) {

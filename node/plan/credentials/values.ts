@@ -24,7 +24,7 @@ const MIN_COOKIE_CHARS = 12;
 const LONG_WORD = /^(?![/~.])[\w.~+/=-]{16,}$/;
 /** Matches a JSON Web Token, or a token whose issuer marks it with a prefix so that it can be found under any name. */
 const MARKED_TOKEN =
-  /^(?:eyJ[\w-]{8,}\.|gh[opsur]_|github_pat_|glpat-|[rs]k_(?:live|test)_|whsec_|sk-|xox[abpr]-|AIza|npm_|hf_|pypi-|hvs\.)/;
+  /^(?:(?:[Bb]earer|[Tt]oken) +)?(?:eyJ[\w-]{8,}\.|gh[opsur]_|github_pat_|glpat-|[rs]k_(?:live|test)_|whsec_|sk-|xox[abpr]-|AIza|npm_|hf_|pypi-|hvs\.)/;
 const COMMAND_LINE_FLAG = /^-(?:[JDG]|-)([\w.-]+)=(.*)$/s;
 const NAME_AT_END = /([\w.%[\]-]+)(?:=|"\s*:\s*")$/;
 
@@ -36,11 +36,7 @@ export function credentialsIn(name: string, value: string): string[] {
   if (value.length > MAX_CHARS) return [];
   if (isCookies(name, value))
     return cookiesOf(value).flatMap(([key, text]) => credentialsIn(isCredentialName(key) ? key : "key", text));
-  if (!isCredentialName(name)) {
-    const token = value.replace(SCHEME, "");
-    const isToken = LONG_WORD.test(token) && (MARKED_TOKEN.test(token) || beginsAsCredential(name));
-    return isToken && looksRandom(token) ? partsOf(name, value) : insideOf(value);
-  }
+  if (!isCredentialName(name)) return isToken(value, beginsAsCredential(name)) ? partsOf(name, value) : insideOf(value);
   const path = WEB_URL.exec(value)?.[1];
   if (path !== undefined) return [...insideOf(value), ...path.split("/").filter(looksRandom)];
   const isPath = PATH.test(value) && (name === "PWD" || !/[A-Z]/.test(value.slice(1)));
@@ -48,6 +44,13 @@ export function credentialsIn(name: string, value: string): string[] {
   const written = value.replace(TEMPLATE, "");
   const isWhole = (written === value && isSureName(name)) || looksRandom(written);
   return [...(isWhole ? partsOf(name, value) : []), ...(isWhole && !value.includes("://") ? [] : insideOf(value))];
+}
+
+/** Returns true for a long random word that has an issuer's prefix, or whose name suggests a credential. */
+export function isToken(value: string, isSuggested: boolean): boolean {
+  if (!isSuggested && !MARKED_TOKEN.test(value)) return false;
+  const token = value.replace(SCHEME, "");
+  return LONG_WORD.test(token) && looksRandom(token);
 }
 
 /**

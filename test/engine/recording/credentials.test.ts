@@ -39,3 +39,15 @@ test("the latest captured credentials are masked, in any encoding if the request
   const request = { path: "/", headers: ["x-note", "t0ken/number-19999"], body: null };
   assert.equal(credentials.mask(btoa("t0ken/number-19999"), request), "***");
 });
+
+test("a captured token is masked under a name such as tokenAdmin, or by its issuer's prefix", () => {
+  const credentials = new Credentials();
+  const captures = { tokenAdmin: "4f9a1c77e2b04d5f", repository: "ghp_7c2e9b11d4a86e30", order: "91d4b7a20c6e83f5" };
+  for (const [variable, value] of Object.entries(captures)) credentials.captured.add(variable, value);
+  assert.equal(credentials.mask(Object.values(captures).join("/")), "***/***/91d4b7a20c6e83f5");
+});
+
+test("a token with its issuer's prefix is masked after Bearer, under any name", () => {
+  const credentials = new Credentials().add("variables", { GITHUB: "Bearer ghp_7c2e9b11d4a86e30" });
+  assert.equal(credentials.mask("/ghp_7c2e9b11d4a86e30"), "/***");
+});
