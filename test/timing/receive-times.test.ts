@@ -16,6 +16,7 @@ import {
   SocketReads,
   useKernelTimestamps,
 } from "../../node/timing/receive-times.ts";
+import { noteWork } from "../../node/timing/stalls.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { until } from "../support/until.ts";
 
@@ -239,6 +240,8 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
   it("are not checked if they show no wait, so the bytes get the time of the peek", async (t) => {
     const { reads, send } = await pair(t);
     const isTimedByPeek = async () => {
+      // All work since the last note counts as a possible wait, and that of `until` alone can be too long.
+      noteWork(monotonicMs());
       await sleep(5);
       const { toMs } = send();
       await until("the read", () => reads.length > 0);
