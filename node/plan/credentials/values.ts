@@ -24,7 +24,7 @@ const MIN_COOKIE_CHARS = 12;
 const LONG_WORD = /^(?![/~.])[\w.~+/=-]{16,}$/;
 /** Matches a JSON Web Token, or a token whose issuer marks it with a prefix so that it can be found under any name. */
 const MARKED_TOKEN =
-  /^(?:(?:[Bb]earer|[Tt]oken) +)?(?:eyJ[\w-]{8,}\.|gh[opsur]_|github_pat_|glpat-|[rs]k_(?:live|test)_|whsec_|sk-|xox[abpr]-|AIza|npm_|hf_|pypi-|hvs\.)/;
+  /^(?:eyJ[\w-]{8,}\.|gh[opsur]_|github_pat_|glpat-|[rs]k_(?:live|test)_|whsec_|sk-|xox[abpr]-|AIza|npm_|hf_|pypi-|hvs\.)/;
 const COMMAND_LINE_FLAG = /^-(?:[JDG]|-)([\w.-]+)=(.*)$/s;
 const NAME_AT_END = /([\w.%[\]-]+)(?:=|"\s*:\s*")$/;
 
@@ -48,9 +48,8 @@ export function credentialsIn(name: string, value: string): string[] {
 
 /** Returns true for a long random word that has an issuer's prefix, or whose name suggests a credential. */
 export function isToken(value: string, isSuggested: boolean): boolean {
-  if (!isSuggested && !MARKED_TOKEN.test(value)) return false;
   const token = value.replace(SCHEME, "");
-  return LONG_WORD.test(token) && looksRandom(token);
+  return (isSuggested || MARKED_TOKEN.test(token)) && LONG_WORD.test(token) && looksRandom(token);
 }
 
 /**
@@ -124,7 +123,7 @@ export class Found {
   add(name: string, value: unknown): void {
     if (this.isFull || (typeof value !== "string" && typeof value !== "number")) return;
     const text = String(value);
-    const isLikely = this.isNamed(name) || MARKED_TOKEN.test(text);
+    const isLikely = this.isNamed(name) || isToken(text, false);
     if (!isLikely && (!mayHaveInside(text) || this.#texts++ >= MAX_TEXTS)) return;
     for (const credential of this.#rule(name, text)) this.#values.add(credential);
   }

@@ -35,6 +35,7 @@ test("a value is a credential by its name, or has one inside", () => {
     ["tokenAdmin", "4f9a1c77e2b04d5f", ["4f9a1c77e2b04d5f"]],
     ["AUTH_HEADER", "Bearer 4f9a1c77e2b04d5f", ["4f9a1c77e2b04d5f"]],
     ["GH_PAT", "ghp_4f9a1c77e2b04d5f", ["ghp_4f9a1c77e2b04d5f"]],
+    ["GITHUB", "BEARER ghp_4f9a1c77e2b04d5f", ["ghp_4f9a1c77e2b04d5f"]],
     ["STRIPE", "sk_live_4f9a1c77e2b04d5f", ["sk_live_4f9a1c77e2b04d5f"]],
     ["AUTH_TENANT_ID", "4f9a1c77e2b04d5f", []],
     ["AUTH_URL", "https://login.test/4f9a1c77e2b04d5f", []],
