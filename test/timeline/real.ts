@@ -78,6 +78,20 @@ async function startAgents() {
   return agents;
 }
 
+function addTable(name, priority, rule) {
+  const chain = `chain out { type filter hook output priority ${priority}; ${rule}; }`;
+  execute("nft", ["-f", "-"], `table inet ${name} { ${chain}; }\n`);
+}
+
+/**
+ * Marks the agent's connections, so that a cut can drop both directions. If it dropped only the agent's own packets, the
+ * agent would go on hearing the others until their TCP windows were full, and its last contact would be that much later.
+ */
+function markConnectionsOf(agent) {
+  const group = FIRST_GROUP + agent;
+  addTable("marks", 0, `meta skgid ${group} tcp dport != ${PROXY_PORT} ct mark set ${group}`);
+}
+
 const secondsNow = () => (Date.now() - zeroMs) / 1000;
 
 /** A timer may be late, so the judge gets the time at which the cause really began. */
@@ -103,8 +117,7 @@ const PLANT = {
   },
   killed: (_, agent) => signalFamily(agents[agent].pid, "SIGKILL"),
   async "cut off"(cause, agent) {
-    const rule = `meta skgid ${FIRST_GROUP + agent} tcp dport != ${PROXY_PORT} drop`;
-    execute("nft", ["-f", "-"], `table inet cut { chain out { type filter hook output priority 0; ${rule}; }; }\n`);
+    addTable("cut", 1, `ct mark ${FIRST_GROUP + agent} drop`);
     cause.atS = secondsNow();
     await sleep(1000 * cause.forS);
     execute("nft", ["delete", "table", "inet", "cut"]);
@@ -125,6 +138,7 @@ async function pause(agent, ms) {
 execute("ip", ["link", "set", "lo", "up"]);
 // An agent that gets next to no CPU is removed, so the others must be a majority without it.
 if (run.causes.some(({ what }) => what === "short of CPU")) run.agents = 1 + 2 * run.causes.length;
+for (const { what, agent } of run.causes) if (what === "cut off") markConnectionsOf(agent % run.agents);
 startNginx();
 let backend = startBackend();
 const agents = await startAgents();
