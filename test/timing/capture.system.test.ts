@@ -13,6 +13,7 @@ import { text } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
+import { VOID_MARK } from "../support/measure.ts";
 import { Netns, netnsMissing } from "../support/netns.ts";
 import { seedsOf } from "../support/nightly.ts";
 import { isFamilyStopped } from "../support/process-family.ts";
@@ -106,20 +107,33 @@ async function runAndCapture(net, drawn, seed, cwd) {
   };
 }
 
+async function judgeRun(drawn, seed) {
+  const { vus, ...conditions } = drawn;
+  const [net, cwd] = [new Netns(2), temporaryFolder()];
+  try {
+    const { truth, summary, samples, log } = await runAndCapture(net, drawn, seed, cwd);
+    assert.deepEqual([truth.size, summary.requests.failed], [vus.flat().length, 0], log);
+    assert.equal(summary.generator.timing, "kernel");
+    const { compared, faults, mayBeOfPause } = judge(conditions, truth, summary, samples);
+    assert.ok(compared >= 2 * truth.size, `only ${compared} times were compared`);
+    return { faults, mayBeOfPause, cwd };
+  } finally {
+    net.close();
+  }
+}
+
 describe("the times of a run agree with a packet capture", { skip }, () => {
   const seeded = seedsOf("1-6", "1-100").map((seed) => [`seed ${seed}`, caseOf(seed), seed]);
   for (const [what, drawn, seed] of [...seeded, ["a burst of connections", burstOf(), 0]]) {
-    const { vus, ...conditions } = drawn;
-    it(`with ${what}: ${JSON.stringify(conditions)}`, async (t) => {
-      const [net, cwd] = [new Netns(2), temporaryFolder()];
-      t.after(() => net.close());
-      const { truth, summary, samples, log } = await runAndCapture(net, drawn, seed, cwd);
-      assert.deepEqual([truth.size, summary.requests.failed], [vus.flat().length, 0], log);
-      assert.equal(summary.generator.timing, "kernel");
-      const { compared, faults } = judge(conditions, truth, summary, samples);
-      assert.ok(compared >= 2 * truth.size, `only ${compared} times were compared`);
-      assert.ok(faults.length === 0, `${faults.join("\n")}\nThe capture is in ${cwd}.`);
-      rmSync(cwd, { recursive: true });
+    it(`with ${what}: ${JSON.stringify({ ...drawn, vus: undefined })}`, async () => {
+      let judged = await judgeRun(drawn, seed);
+      // A host can wake an idle virtual core a millisecond late, which no thread can see. The second run stands.
+      if (judged.mayBeOfPause) {
+        console.log(`${VOID_MARK}the generator may have been paused unnoticed: ${judged.faults[0]}`);
+        judged = await judgeRun(drawn, seed);
+      }
+      assert.ok(judged.faults.length === 0, `${judged.faults.join("\n")}\nThe capture is in ${judged.cwd}.`);
+      rmSync(judged.cwd, { recursive: true });
     });
   }
 });

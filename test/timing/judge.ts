@@ -8,6 +8,9 @@ import { isFirstOfVu } from "./cases.ts";
 /** These are the two bounds of the guarantee. */
 const MAX_TOO_SHORT_MS = 1;
 const MAX_UNREPORTED_MS = 2;
+/** The promise excepts these times, which an unnoticed pause of an idle thread can shorten by up to its length. */
+const AFTER_FIRST_BYTE = /^receiving$|Gap$/;
+const MAX_UNNOTICED_PAUSE_MS = 50;
 /** A lost packet holds up those behind it for about this long. */
 const MIN_RETRANSMISSION_MS = 300;
 
@@ -72,9 +75,13 @@ function earliestWriteMs({ beganMs }, onConnection, { delayMs, loss, protocol })
   return earliestMs;
 }
 
-/** Returns the number of comparisons, and a sentence for each fault. */
+/**
+ * Returns the number of comparisons, and a sentence for each fault. `mayBeOfPause` is true if all faults are of one request,
+ * and are what an unnoticed pause would cause.
+ */
 export function judge(drawn, truth, summary, samples) {
   const faults = [];
+  const shortened = [];
   const excess = new Map();
   let compared = 0;
   for (const [name, times] of truth) {
@@ -91,8 +98,10 @@ export function judge(drawn, truth, summary, samples) {
       // A request that joins a connection under way waits for only a part of its setup.
       const isPartial = /connecting|tls/.test(time) && /h2|grpc/.test(drawn.protocol) && onConnection[0] !== times;
       compared++;
-      if (ms < shortestMs - MAX_TOO_SHORT_MS && !isPartial)
+      if (ms < shortestMs - MAX_TOO_SHORT_MS && !isPartial) {
         faults.push(`${where} of ${name} is too short: ${ms.toFixed(1)} ms for ${shortestMs.toFixed(1)}`);
+        if (AFTER_FIRST_BYTE.test(time) && ms > shortestMs - MAX_UNNOTICED_PAUSE_MS) shortened.push(name);
+      }
       const ofRequests = excess.getOrInsert(where, { isOfSetup: /connecting|tls/.test(time), worst: new Map() }).worst;
       ofRequests.set(name, Math.max(ofRequests.get(name) ?? 0, ms - longestMs));
     }
@@ -105,7 +114,7 @@ export function judge(drawn, truth, summary, samples) {
   const { addedDelay } = summary.generator;
   for (const [where, { isOfSetup, worst }] of excess)
     faults.push(...unreported(where, worst, (isOfSetup && addedDelay.connecting) || addedDelay));
-  return { compared, faults };
+  return { compared, faults, mayBeOfPause: shortened.length === faults.length && new Set(shortened).size === 1 };
 }
 
 /** The run reports how many requests it may have delayed, and by how much at most. */
