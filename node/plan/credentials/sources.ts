@@ -7,11 +7,11 @@ import { decodeText } from "../../common/text-encoding.ts";
 import { allRequestsOf } from "../requests.ts";
 import { isCredentialName } from "../syntax/secrets.ts";
 import type { Capture, Plan } from "../types.ts";
-import { credentialsIn, Found, partsOf, type Rule } from "./values.ts";
+import { credentialsIn, Found, isMarkedToken, partsOf, type Rule } from "./values.ts";
 
 /** Only this much of a file is searched, because every load thread does so before it starts. */
 const MAX_FILE_BYTES = 16 * 2 ** 20;
-/** A file of JSON whose start has no member that is named like a credential is not searched any further. */
+/** A file whose start has no member or column that looks like a credential is not searched any further. */
 const PREVIEW_BYTES = 65_536;
 /** Matches a setup result that is a single string, which is usually a token. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
@@ -77,7 +77,7 @@ function searched(found: Found, name: string, bytes: Uint8Array, header: string 
   else if (ENV_FILE.test(name)) found.addAll(parseEnv(textOf(bytes)));
   else if (SETTINGS_FILE.test(name))
     for (const [, key, , value] of textOf(bytes).matchAll(SETTING)) found.add(key!, value);
-  else if (found.isNamed(item)) for (const [line] of textOf(bytes).matchAll(/[^\r\n]+/g)) found.add(item, line.trim());
+  else if (item !== "") found.addRows([item], (isPreview) => linesOf(bytes, isPreview).map((line) => [line.trim()]));
   else if (name.endsWith(".jmx")) {
     const xml = textOf(bytes);
     for (const pattern of [JMX_PAIR, JMX_PROPERTY])
@@ -95,18 +95,18 @@ function addTable(found: Found, bytes: Uint8Array, header: string | undefined): 
     line.includes('"')
       ? Array.from(line.matchAll(cell), ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain!)
       : line.split(separator).map((each) => each.trim());
-  function* rows(): Generator<string[]> {
-    for (const [line] of textOf(bytes)
-      .matchAll(/[^\r\n]+/g)
-      .drop(header ? 0 : 1))
-      yield cellsOf(line);
-  }
-  found.addRows(header ? header.split(/[,;\t|]/) : cellsOf(first), rows());
+  const rows = (isPreview: boolean) =>
+    linesOf(bytes, isPreview)
+      .drop(header ? 0 : 1)
+      .map(cellsOf);
+  found.addRows(header ? header.split(/[,;\t|]/) : cellsOf(first), rows);
 }
 
 function addMembers(found: Found, bytes: Uint8Array): void {
   const isWanted = ([, name, value]: RegExpExecArray): boolean =>
-    found.isNamed(value!.startsWith("[") ? name!.replace(/s$/, "") : name!) || /:\/\/[^/]*@/.test(value!);
+    found.isNamed(value!.startsWith("[") ? name!.replace(/s$/, "") : name!) ||
+    /:\/\/[^/]*@/.test(value!) ||
+    isMarkedToken(value!.split('"', 2)[1]);
   if (!textOf(bytes, PREVIEW_BYTES).matchAll(MEMBER).some(isWanted)) return;
   for (const [, name, value] of textOf(bytes).matchAll(MEMBER).filter(isWanted)) found.addAll(parsed(value!), name);
 }
@@ -120,6 +120,10 @@ function textOf(bytes: Uint8Array, maxBytes = MAX_FILE_BYTES): string {
   }
 }
 
+const linesOf = (bytes: Uint8Array, isPreview: boolean): IteratorObject<string> =>
+  textOf(bytes, isPreview ? PREVIEW_BYTES : MAX_FILE_BYTES)
+    .matchAll(/[^\r\n]+/g)
+    .map(([line]) => line);
 const parsed = (json: string): unknown => orElse(() => JSON.parse(json), null);
 const propertyOf = (xml: string, name: string): string => new RegExp(`name="${name}">([^<]*)`).exec(xml)?.[1] ?? "";
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };

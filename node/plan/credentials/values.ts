@@ -8,6 +8,8 @@ import { basicLoginOf, cookiesIn } from "./headers.ts";
 export const MAX_VALUES = 100_000;
 /** Searching a text for the credentials inside it takes microseconds, so only this many texts of a source are searched. */
 const MAX_TEXTS = 5000;
+/** So many rows decide whether a column with an ordinary name holds tokens. */
+const PREVIEW_ROWS = 100;
 /** A longer value would fit in no header. */
 const MAX_CHARS = 65_536;
 
@@ -51,6 +53,8 @@ export function isToken(value: string, isSuggested: boolean): boolean {
   const token = value.replace(SCHEME, "");
   return (isSuggested || MARKED_TOKEN.test(token)) && LONG_WORD.test(token) && looksRandom(token);
 }
+
+export const isMarkedToken = (value: unknown): boolean => typeof value === "string" && isToken(value, false);
 
 /**
  * Returns what a value under a credential's name holds, whatever it looks like. This is for values that are known to be in use,
@@ -123,7 +127,7 @@ export class Found {
   add(name: string, value: unknown): void {
     if (this.isFull || (typeof value !== "string" && typeof value !== "number")) return;
     const text = String(value);
-    const isLikely = this.isNamed(name) || isToken(text, false);
+    const isLikely = this.isNamed(name) || isMarkedToken(text);
     if (!isLikely && (!mayHaveInside(text) || this.#texts++ >= MAX_TEXTS)) return;
     for (const credential of this.#rule(name, text)) this.#values.add(credential);
   }
@@ -144,16 +148,19 @@ export class Found {
       if (kind === "set" && Array.isArray(values))
         for (const pair of values) if (Array.isArray(pair)) this.addAll(pair[1], String(pair[0]), depth + 1);
       const isTable = Array.isArray(fields) && Array.isArray(rows);
-      if (isTable) this.addRows(fields.map(String), rows);
+      if (isTable) this.addRows(fields.map(String), () => rows.values());
       if (typeof ownName === "string") this.add(ownName, value);
       for (const [key, item] of Object.entries(data)) if (!isTable || key !== "rows") this.addAll(item, key, depth + 1);
     }
     return this;
   }
 
-  addRows(fields: readonly string[], rows: Iterable<readonly unknown[]>): void {
-    const columns = [...fields.keys()].filter((column) => this.isNamed(fields[column]!));
-    for (const row of columns.length === 0 ? [] : rows) {
+  /** A column is searched if it is named like a credential, or if one of its first cells is a token by its prefix. */
+  addRows(fields: readonly string[], rows: (isPreview: boolean) => IteratorObject<readonly unknown[]>): void {
+    const first = rows(true).take(PREVIEW_ROWS).toArray();
+    const hasToken = (column: number): boolean => first.some((row) => isMarkedToken(row?.[column]));
+    const columns = [...fields.keys()].filter((column) => this.isNamed(fields[column]!) || hasToken(column));
+    for (const row of columns.length === 0 ? [] : rows(false)) {
       for (const column of columns) this.add(fields[column]!, row?.[column]);
       if (this.isFull) return;
     }

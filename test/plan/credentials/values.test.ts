@@ -78,6 +78,7 @@ test("the credentials of a file are found by its format", () => {
   const jmx = `<CSVDataSet><stringProp name="filename">data/rows.txt</stringProp>
     <stringProp name="variableNames">user,pwd</stringProp></CSVDataSet>
     <stringProp name="Argument.name">token</stringProp><stringProp name="Argument.value">a&amp;b</stringProp>`;
+  const token = "ghp_4f9a1c77e2b04d5f";
   const cases = {
     "users.csv": ['name;password\r\nann;"a;""b"\r\nbob;c\r\n', ['a;"b', "c"]],
     "items.csv": ["name,price\ntea,3\n", []],
@@ -85,6 +86,11 @@ test("the credentials of a file are found by its format", () => {
     ".env.local": ['REGION=eu\nexport TOKEN="a b" # note\n', ["a b"]],
     "shop.properties": ["# password=old\ndb.password = a\n", ["a"]],
     "tokens.txt": ["a\r\nb\n", ["a", "b"]],
+    "bots.csv": [`name,gh\nann,\nbob,${token}\n`, [token]],
+    "bots.json": [`[{"name":"ann","gh":"${token}"}]`, [token]],
+    "more-bots.json": [`{"gh":["${token}"]}`, [token]],
+    "bots.txt": [`${token}\n`, [token]],
+    "names.txt": ["ann\nbob\n", []],
     "plan.jmx": [jmx, ["a&b"]],
     "data/rows.txt": ["ann,a\n", ["a"]],
   };
