@@ -20,6 +20,7 @@ const DIAGNOSTIC = shape("An error in the plan, with its position", {
   line: NUMBER,
   column: NUMBER,
   message: TEXT,
+  topic: TEXT,
 });
 const ERROR = shape("An error, with a hint on how to fix it", {
   error: TEXT,

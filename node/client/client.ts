@@ -288,6 +288,7 @@ function diagnosticsOf(value: unknown): PlanDiagnostic[] {
     line: Number(each?.line ?? 0),
     column: Number(each?.column ?? 0),
     message: printable(String(each?.message ?? "")),
+    ...(typeof each?.topic === "string" && { topic: each.topic }),
   }));
 }
 

@@ -15,8 +15,8 @@ export interface Diagnostic extends Partial<Place> {
   readonly message: string;
   /** Only errors have a code. The code determines the command's exit code. */
   readonly code?: ErrorCode;
-  /** Labels a warning that matters to only some callers, so that the other callers can filter it out. */
-  readonly topic?: "base-path-skipped" | "target-url-ignored";
+  /** Labels a diagnostic that some callers filter out, or give advice on. */
+  readonly topic?: "base-path-skipped" | "target-url-ignored" | "script-refused" | "secret-missing";
   /** The key of a plan or of an Artillery file, such as `scenarios.browse.rate`. It is empty for the whole file. */
   readonly path?: string;
   readonly hint?: string;

@@ -105,6 +105,7 @@ describe("a run that is certain to pass a ceiling sends nothing", () => {
         const name = `${kind}-${agent.name}`;
         const { code, text } = await run(agent, `${name}.${ending}`, contentOf(name), ...flags);
         assert.deepEqual([code, hits(name).length, text.includes(expected)], [104, 0, true], text);
+        assert.doesNotMatch(text, /In Kubernetes/, "advice on scripts and secrets does not apply to a ceiling");
       }
     });
 });

@@ -72,12 +72,14 @@ export class Preparations {
    */
   async beforePublishing(wanted: Wanted): Promise<PlanDiagnostic[]> {
     const { plan } = wanted;
+    let topic: PlanDiagnostic["topic"] = "script-refused";
     try {
       this.#checkScript(wanted);
+      topic = "secret-missing";
       await this.#options.secrets.read(secretNames(plan));
     } catch (error) {
       if (!(error instanceof LoadswarmError)) throw error;
-      return [{ path: "", line: 1, column: 1, message: `the agent cannot run this: ${error.message}` }];
+      return [{ path: "", line: 1, column: 1, message: `the agent cannot run this: ${error.message}`, topic }];
     }
     return this.#options.files.prepare(plan);
   }

@@ -12,7 +12,6 @@ import type { RunState } from "../../core/events.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { hintOfQueries, PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { secretNames } from "../../plan/secret-names.ts";
 import { note, warn } from "../warnings.ts";
 import { transferMs, uploadFiles } from "./upload-files.ts";
 
@@ -100,10 +99,7 @@ async function post(
 function refusalHint({ plan }: LoadedPlan, { faults }: RefusedError, address: SwarmAddress): string {
   const hints = [hintOfQueries(faults) ?? "Nothing was started."];
   if (faults.some(({ path }) => path === "target")) hints.push(remedyText("target", address));
-  // A fault with an empty path means that the agent cannot run this plan at all.
-  if (faults.some(({ path }) => path === "")) {
-    if (plan.hasCode) hints.push(remedyText("script", address, plan.program));
-    if (secretNames(plan).length > 0) hints.push(remedyText("secret", address));
-  }
+  if (faults.some(({ topic }) => topic === "script-refused")) hints.push(remedyText("script", address, plan.program));
+  if (faults.some(({ topic }) => topic === "secret-missing")) hints.push(remedyText("secret", address));
   return hints.join(" ");
 }

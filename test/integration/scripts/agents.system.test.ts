@@ -177,7 +177,7 @@ itNightly(
 
     const refused = await loadswarm("publish", join(folder, "test.js"), ...flags.with(1, unwilling.api));
     assert.equal(refused.code, 104);
-    assert.match(refused.stderr, /--allow-scripts/);
+    assert.match(refused.stderr, /--allow-scripts.*allowScripts/s);
   },
 );
 
