@@ -3,7 +3,6 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Published } from "../agent/commands.ts";
-import { KEY_REUSED, KEY_SPENT, TOO_MANY_RUNS } from "../agent/refusals.ts";
 import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import { orElse } from "../common/or-else.ts";
@@ -40,15 +39,11 @@ const PUBLISH_HEADERS = {
   },
 } as const;
 
-/** These errors already say what to do. They still get a short hint, or the CLI would add its generic advice. */
-const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_MANY_RUNS];
-const NOTHING_STARTED = { hint: "Nothing was started." };
-
 function refusalBody({ faults }: Extract<Published, { ok: false }>, text: string): object {
   // `curl -d @plan.yaml` strips line breaks. Detect that mistake: a valid one-line plan would start with a brace.
   const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
   const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has errors";
-  return { error, faults, ...(SELF_EXPLAINING.includes(faults[0]!) && NOTHING_STARTED) };
+  return { error, faults };
 }
 
 function originsOf(header: string | null): string[] {

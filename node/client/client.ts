@@ -65,8 +65,6 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 export class RefusedError extends LoadswarmError {
   readonly status: number;
   readonly faults: readonly PlanDiagnostic[];
-  /** True if the agent sent a hint, and false if the default hint is used. */
-  readonly hasHint: boolean;
 
   constructor(base: string, status: number, message: string, hint: unknown, faults: readonly PlanDiagnostic[]) {
     const hasHint = typeof hint === "string" && hint !== "";
@@ -74,7 +72,6 @@ export class RefusedError extends LoadswarmError {
     super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
     this.status = status;
     this.faults = faults;
-    this.hasHint = hasHint;
   }
 }
 

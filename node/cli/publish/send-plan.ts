@@ -89,9 +89,7 @@ async function post(
     return response as unknown as PublishResponse;
   } catch (error) {
     if (!(error instanceof RefusedError) || error.faults.length === 0) throw error;
-    throw new PlanError(file, error.faults, error, {
-      hint: error.hasHint ? error.hint : refusalHint(plan, error, address),
-    });
+    throw new PlanError(file, error.faults, error, { hint: refusalHint(plan, error, address) });
   }
 }
 

@@ -101,7 +101,7 @@ it("a large file is uploaded only if the agent lacks it", async (t) => {
 
 for (const [why, refusal, advises] of [
   ["another plan", { faults: [KEY_REUSED] }, false],
-  ["no scripts", { faults: [{ ...KEY_REUSED, message: "it runs no scripts" }] }, true],
+  ["no scripts", { faults: [{ ...KEY_REUSED, message: "it runs no scripts", topic: "script-refused" }] }, true],
 ])
   it(`a refusal with "${why}" ${advises ? "advises" : "does not advise"} allowScripts`, async (t) => {
     t.mock.method(served.agent.commands, "publish", async () => ({ ok: false, ...refusal }));
