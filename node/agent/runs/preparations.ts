@@ -72,14 +72,13 @@ export class Preparations {
    */
   async beforePublishing(wanted: Wanted): Promise<PlanDiagnostic[]> {
     const { plan } = wanted;
-    let topic: PlanDiagnostic["topic"] = "script-refused";
+    const refusal = this.#scriptRefusalOf(wanted);
+    if (refusal !== null) return [cannotRun("script-refused", refusal)];
     try {
-      this.#checkScript(wanted);
-      topic = "secret-missing";
       await this.#options.secrets.read(secretNames(plan));
     } catch (error) {
       if (!(error instanceof LoadswarmError)) throw error;
-      return [{ path: "", line: 1, column: 1, message: `the agent cannot run this: ${error.message}`, topic }];
+      return [cannotRun("secret-missing", error.message)];
     }
     return this.#options.files.prepare(plan);
   }
@@ -158,7 +157,8 @@ export class Preparations {
     const { plan } = wanted;
     const { store, files: swarm, secrets } = this.#options;
     const ownCode = this.#options.ownCodeFor(run);
-    if (ownCode === null) this.#checkScript(wanted);
+    const scriptRefusal = ownCode === null ? this.#scriptRefusalOf(wanted) : null;
+    if (scriptRefusal !== null) throw invalidConfig(scriptRefusal, "see the manual's page on deployment");
     const refusal = (await this.#options.refusalOf(run)) ?? swarm.sizeRefusalOf(plan);
     if (refusal !== null) throw new Error(refusal);
     const named = await secrets.read(secretNames(plan));
@@ -184,9 +184,8 @@ export class Preparations {
     return inputs;
   }
 
-  #checkScript({ plan, planHash, permit }: Wanted): void {
-    const refusal = plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan, permit !== null) : null;
-    if (refusal !== null) throw invalidConfig(refusal, "see the manual's page on deployment");
+  #scriptRefusalOf({ plan, planHash, permit }: Wanted): string | null {
+    return plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan, permit !== null) : null;
   }
 
   /** Returns all secrets if the script imports `k6/secrets`, since it chooses the names at run time. Otherwise none. */
@@ -196,4 +195,8 @@ export class Preparations {
     if (bundle === null || !Buffer.from(files[bundle]!).includes('"k6/secrets"')) return {};
     return secrets.read(await secrets.list());
   }
+}
+
+function cannotRun(topic: "script-refused" | "secret-missing", reason: string): PlanDiagnostic {
+  return { path: "", line: 1, column: 1, message: `the agent cannot run this: ${reason}`, topic };
 }

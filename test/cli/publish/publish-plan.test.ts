@@ -110,6 +110,21 @@ for (const [why, refusal, advises] of [
     assert.equal(err.includes("allowScripts"), advises, err);
   });
 
+it("an agent that refuses a script or lacks a secret gets the advice for that alone", async (t) => {
+  const strict = await startAgent(configOf({ name: "strict", allowTargets: ["127.0.0.1"] }));
+  t.after(() => strict.leave());
+  const flow = '[{ get: /, headers: { x-key: "{{ secret.absent }}" } }]';
+  const scenario = `{ executor: shared-iterations, vus: 1, iterations: 1, flow: ${flow} }`;
+  const plan = `{ name: p, target: "http://127.0.0.1:9", scenarios: { s: ${scenario} } }`;
+  for (const [file, advice] of [
+    [write("refused.js", "export default () => {};"), "allowScripts"],
+    [write("secret.yml", plan), "runSecrets"],
+  ]) {
+    const { code, err } = await runCli(["publish", file, "--to", strict.apiUrl]);
+    assert.deepEqual([code, err.match(/allowScripts|runSecrets/g)], [104, [advice]], err);
+  }
+});
+
 it("a package that the agent has is not uploaded again, however small it is", async (t) => {
   const client = new FailoverClient([served.apiUrl]);
   const calls = t.mock.method(client, "call");
