@@ -77,7 +77,7 @@ function searched(found: Found, name: string, bytes: Uint8Array, header: string 
   else if (ENV_FILE.test(name)) found.addAll(parseEnv(textOf(bytes)));
   else if (SETTINGS_FILE.test(name))
     for (const [, key, , value] of textOf(bytes).matchAll(SETTING)) found.add(key!, value);
-  else if (item !== "") found.addRows([item], (isPreview) => linesOf(bytes, isPreview).map((line) => [line.trim()]));
+  else if (item !== "") addList(found, bytes, item);
   else if (name.endsWith(".jmx")) {
     const xml = textOf(bytes);
     for (const pattern of [JMX_PAIR, JMX_PROPERTY])
@@ -85,6 +85,11 @@ function searched(found: Found, name: string, bytes: Uint8Array, header: string 
     for (const [, value, key] of xml.matchAll(JMX_PAIR_REVERSED)) found.add(key!, unescaped(value!));
   }
   return found;
+}
+
+function addList(found: Found, bytes: Uint8Array, item: string): void {
+  const rowsIn = (maxBytes: number) => linesOf(bytes, maxBytes).map((line) => [line.trim()]);
+  found.addRows([item], rowsIn(MAX_FILE_BYTES), rowsIn(PREVIEW_BYTES));
 }
 
 function addTable(found: Found, bytes: Uint8Array, header: string | undefined): void {
@@ -95,11 +100,11 @@ function addTable(found: Found, bytes: Uint8Array, header: string | undefined): 
     line.includes('"')
       ? Array.from(line.matchAll(cell), ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain!)
       : line.split(separator).map((each) => each.trim());
-  const rows = (isPreview: boolean) =>
-    linesOf(bytes, isPreview)
+  const rowsIn = (maxBytes: number) =>
+    linesOf(bytes, maxBytes)
       .drop(header ? 0 : 1)
       .map(cellsOf);
-  found.addRows(header ? header.split(/[,;\t|]/) : cellsOf(first), rows);
+  found.addRows(header ? header.split(/[,;\t|]/) : cellsOf(first), rowsIn(MAX_FILE_BYTES), rowsIn(PREVIEW_BYTES));
 }
 
 function addMembers(found: Found, bytes: Uint8Array): void {
@@ -120,10 +125,11 @@ function textOf(bytes: Uint8Array, maxBytes = MAX_FILE_BYTES): string {
   }
 }
 
-const linesOf = (bytes: Uint8Array, isPreview: boolean): IteratorObject<string> =>
-  textOf(bytes, isPreview ? PREVIEW_BYTES : MAX_FILE_BYTES)
-    .matchAll(/[^\r\n]+/g)
-    .map(([line]) => line);
+/** The file is decoded only once its first line is asked for. */
+function* linesOf(bytes: Uint8Array, maxBytes: number): Generator<string> {
+  for (const [line] of textOf(bytes, maxBytes).matchAll(/[^\r\n]+/g)) yield line;
+}
+
 const parsed = (json: string): unknown => orElse(() => JSON.parse(json), null);
 const propertyOf = (xml: string, name: string): string => new RegExp(`name="${name}">([^<]*)`).exec(xml)?.[1] ?? "";
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };

@@ -8,7 +8,7 @@ import { basicLoginOf, cookiesIn } from "./headers.ts";
 export const MAX_VALUES = 100_000;
 /** Searching a text for the credentials inside it takes microseconds, so only this many texts of a source are searched. */
 const MAX_TEXTS = 5000;
-/** So many rows decide whether a column with an ordinary name holds tokens. */
+/** Only this many rows are checked for tokens in a column whose name is not that of a credential. */
 const PREVIEW_ROWS = 100;
 /** A longer value would fit in no header. */
 const MAX_CHARS = 65_536;
@@ -54,6 +54,7 @@ export function isToken(value: string, isSuggested: boolean): boolean {
   return (isSuggested || MARKED_TOKEN.test(token)) && LONG_WORD.test(token) && looksRandom(token);
 }
 
+/** Returns true for a value that is a token under any name. */
 export const isMarkedToken = (value: unknown): boolean => typeof value === "string" && isToken(value, false);
 
 /**
@@ -105,6 +106,8 @@ const mayHaveInside = (text: string): boolean => /[=@]|":/.test(text);
 /** Returns the credentials in a value, as `credentialsIn` does. */
 export type Rule = (name: string, value: string) => string[];
 
+type Row = readonly unknown[];
+
 /** Collects the credentials of one source, such as a file or the result of a setup. */
 export class Found {
   readonly #values = new Set<string>();
@@ -148,19 +151,22 @@ export class Found {
       if (kind === "set" && Array.isArray(values))
         for (const pair of values) if (Array.isArray(pair)) this.addAll(pair[1], String(pair[0]), depth + 1);
       const isTable = Array.isArray(fields) && Array.isArray(rows);
-      if (isTable) this.addRows(fields.map(String), () => rows.values());
+      if (isTable) this.addRows(fields.map(String), rows, rows);
       if (typeof ownName === "string") this.add(ownName, value);
       for (const [key, item] of Object.entries(data)) if (!isTable || key !== "rows") this.addAll(item, key, depth + 1);
     }
     return this;
   }
 
-  /** A column is searched if it is named like a credential, or if one of its first cells is a token by its prefix. */
-  addRows(fields: readonly string[], rows: (isPreview: boolean) => IteratorObject<readonly unknown[]>): void {
-    const first = rows(true).take(PREVIEW_ROWS).toArray();
+  /**
+   * Searches each column that is named like a credential, or that has a token with an issuer's prefix in `preview`. That is the
+   * start of `rows`, which spares decoding a large file without such a column.
+   */
+  addRows(fields: readonly string[], rows: Iterable<Row>, preview: Iterable<Row>): void {
+    const first = Iterator.from(preview).take(PREVIEW_ROWS).toArray();
     const hasToken = (column: number): boolean => first.some((row) => isMarkedToken(row?.[column]));
     const columns = [...fields.keys()].filter((column) => this.isNamed(fields[column]!) || hasToken(column));
-    for (const row of columns.length === 0 ? [] : rows(false)) {
+    for (const row of columns.length === 0 ? [] : rows) {
       for (const column of columns) this.add(fields[column]!, row?.[column]);
       if (this.isFull) return;
     }
