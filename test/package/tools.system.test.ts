@@ -158,8 +158,8 @@ describe("two agents of the installed package", { concurrency: 3 }, () => {
 
   async function share(kind, argsOf, ...flags) {
     const printed = await send(kind, argsOf, "--to", to, ...flags);
-    const { runs } = await (await fetch(`${to}/api/v1/runs`)).json();
-    const { run } = runs.find(({ run }) => printed.includes(run)) ?? assert.fail(printed);
+    // The output also names the runs that were active at the same time, so only these two lines tell which is its own.
+    const [, run] = /^ *run +(\S+?)(?::|, on) \d+ agents?\b/m.exec(printed) ?? assert.fail(printed);
     const { agents, requests } = JSON.parse((await loadswarm("report", run, "--to", to, "--json", "-")).stdout);
     assert.deepEqual([agents.reported, requests.total], [2, REQUESTS]);
   }
