@@ -96,6 +96,8 @@ export const PART = v.object({
   name: v.string(),
   requests: amount,
   failed: amount,
+  /** The responses of an instance that are not among `failed`, and have failed a check or a capture. Absent if 0. */
+  failedChecks: optional(amount),
   duration: TREND,
   problem: optional(CONTRAST),
 });
@@ -121,6 +123,45 @@ const zones = v.custom<Record<string, v.InferOutput<typeof ZONE_SUMMARY>>>(
 );
 
 /** The failures of one step that have the same cause. */
+/** A row of a data file. `line` counts from 1. A table that is written in the plan has its name and its row's number. */
+export const DATA_ROW = v.object({ file: v.string(), line: amount });
+
+/** One occurrence of a failure, or one slow request. It lacks the fields that its protocol or its failure does not have. */
+export const EXAMPLE = v.object({
+  /** The key of its headers and bodies among the run's exchanges (exchange-schema.ts), which may not have them. */
+  id: v.string(),
+  /** When the request began, as an ISO 8601 time. */
+  at: v.string(),
+  agent: v.string(),
+  vu: optional(amount),
+  iteration: optional(amount),
+  method: optional(v.string()),
+  /** It is masked, and ends with "…" if it was cut. */
+  url: optional(v.string()),
+  /** The status is 0 if there was no response. */
+  status: amount,
+  durationMs: optional(amount),
+  /** The IP address and port of the other end of the connection. */
+  address: optional(v.string()),
+  /** The value of the plan's `backendHeader`. */
+  instance: optional(v.string()),
+  /** The value of a header such as `x-request-id`, in the response or else in the request. */
+  requestId: optional(v.string()),
+  traceId: optional(v.string()),
+  rows: optional(v.array(DATA_ROW)),
+});
+
+/** What at least `count` of a cause's failures share, which is nearly all of them and more than chance explains. */
+export const COMMON = v.object({
+  count: amount,
+  agent: optional(v.string()),
+  zone: optional(v.string()),
+  /** The value of the plan's `backendHeader`, or else an address. */
+  instance: optional(v.string()),
+  row: optional(DATA_ROW),
+  vu: optional(amount),
+});
+
 export const FAILURE = v.object({
   /** The name of the step. */
   name: v.string(),
@@ -140,6 +181,12 @@ export const FAILURE = v.object({
   sample: optional(v.string()),
   /** If the plan has `trace`, the trace id of one sampled request that failed in this way. */
   traceId: optional(v.string()),
+  /** When the first and the last of these failures began, as ISO 8601 times. */
+  firstAt: optional(v.string()),
+  lastAt: optional(v.string()),
+  /** The first five, the earliest first. */
+  examples: optional(v.array(EXAMPLE)),
+  common: optional(COMMON),
 });
 
 /** How setup or teardown went. */
@@ -749,6 +796,8 @@ export const SUMMARY = v.object({
   timelineOmitted: optional(amount),
   /** The 20 longest outages of `timeline`, in their order. Absent if there were none, and in summaries before 0.9. */
   outages: optional(v.array(OUTAGE)),
+  /** The five slowest requests, the slowest first. */
+  slowestRequests: optional(v.array(v.object({ name: v.string(), ...EXAMPLE.entries }))),
   /** With `trace`, these are the ten slowest sampled requests, the slowest first. */
   slowest: optional(v.array(SLOW_REQUEST)),
   /** The plan's `trace.link`. */

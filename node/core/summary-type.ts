@@ -6,6 +6,8 @@ import type * as schema from "../common/summary-schema.ts";
 export type AddedDelay = InferOutput<typeof schema.ADDED_DELAY>;
 export type Baseline = InferOutput<typeof schema.BASELINE>;
 export type Change = InferOutput<typeof schema.CHANGE>;
+export type Common = InferOutput<typeof schema.COMMON>;
+export type Example = InferOutput<typeof schema.EXAMPLE>;
 export type Contrast = InferOutput<typeof schema.CONTRAST>;
 export type Failure = InferOutput<typeof schema.FAILURE>;
 export type GeneratorVerdict = InferOutput<typeof schema.GENERATOR_VERDICT>;
