@@ -170,7 +170,7 @@ class Swarm {
     const [asker] = this.#nodes.values();
     const fromMs = this.#nowMs;
     this.#summary = null;
-    asker!.results.gather(this.#run, true, this.#nowMs, tablesAtMs);
+    asker!.results.gather(this.#run, true, this.#nowMs, tablesAtMs === undefined ? {} : { tablesAtMs });
     this.#deliver(asker!);
     this.#passUntil(() => this.#summary !== null);
     return { simulatedMs: this.#nowMs - fromMs, summary: this.#summary! };

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LoadswarmError } from "../common/errors.ts";
+import type { Exchanges } from "../common/exchange-schema.ts";
 import { timeText } from "../common/time-text.ts";
 import type { UnreadableRun } from "../core/frame.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
@@ -16,8 +17,8 @@ import { withOutcome } from "../summary/judging/judge.ts";
 import { withoutTables } from "../summary/live-tables.ts";
 import { hasEnded } from "../summary/state.ts";
 import type { CheckedConfig } from "./config/config.ts";
-import type { History, JudgedSummary } from "./history/history.ts";
-import type { Judgement, StoredRun } from "./history/stored-run.ts";
+import type { History, JudgedSummary, Wanted } from "./history/history.ts";
+import type { Gathered, Judgement, StoredRun } from "./history/stored-run.ts";
 import { type Logger } from "./log.ts";
 import type { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { unexpected, unknownRun } from "./refusals.ts";
@@ -100,7 +101,7 @@ export class Results {
    * the time series that the cursor `seriesAfter` covers. Throws RUN_UNKNOWN.
    */
   async summary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
-    const { summary, judgement } = await this.#bestSummary(run, tablesAtSeconds, seriesAfter);
+    const { summary, judgement } = await this.#bestSummary(run, { tablesAtSeconds, seriesAfter });
     return judgement === undefined
       ? summary
       : (await import("./history/stored-run.ts")).withJudgement(summary, judgement);
@@ -122,16 +123,22 @@ export class Results {
     return this.summary(run);
   }
 
-  async #bestSummary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<JudgedSummary> {
+  async #bestSummary(run: string, wanted: Wanted = {}): Promise<JudgedSummary> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) return this.#stored(run);
-    const summary = await this.gather(run, tablesAtSeconds, seriesAfter).catch(async (error: unknown) => {
+    const gathered = await this.#gather(run, wanted).catch(async (error: unknown) => {
       // Fall back to the history: an agent can know a run of an earlier swarm without having any of its results.
       const stored = await this.#history?.readOf(record);
       if (!stored) throw error;
-      return stored.summary;
+      return stored;
     });
-    return (hasEnded(summary) ? this.#history?.settle(record, summary) : undefined) ?? { summary };
+    return (hasEnded(gathered.summary) ? this.#history?.settle(record, gathered) : undefined) ?? gathered;
+  }
+
+  /** Returns the headers and bodies of the examples in a run's summary. Throws RUN_UNKNOWN. */
+  async exchanges(run: string): Promise<Exchanges> {
+    const { exchanges } = await this.#bestSummary(run, { withExchanges: true });
+    return (await import("./history/exchanges.ts")).readExchanges(exchanges);
   }
 
   /** Returns the plan of a run with its credentials masked. Throws RUN_UNKNOWN. */
@@ -170,7 +177,7 @@ export class Results {
         log: this.#options.log,
         members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
-        gather: (run, tablesAtSeconds) => this.gather(run, tablesAtSeconds),
+        gather: (run, wanted) => this.#gather(run, wanted),
       });
       await this.#history.start();
       return this.#history;
@@ -179,16 +186,22 @@ export class Results {
 
   /** Asks the members for their results, without looking into the history. Throws RUN_UNKNOWN. */
   async gather(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
+    return (await this.#gather(run, { tablesAtSeconds, seriesAfter })).summary;
+  }
+
+  async #gather(run: string, { tablesAtSeconds, ...wanted }: Wanted = {}): Promise<Gathered> {
     const tables = tablesAtSeconds !== undefined && { tablesAtMs: 1000 * tablesAtSeconds };
-    const reply = await this.#shell.request({ kind: "summarise", run, seriesAfter, ...tables });
+    const reply = await this.#shell.request({ kind: "summarise", run, ...wanted, ...tables });
     if (reply.kind === "unknownRun") throw this.unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
     const isLive = !hasEnded(reply.summary);
-    if (reply.isFolded && !isLive) return this.gather(run);
+    if (reply.isFolded && !isLive) return this.#gather(run);
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
-    if (!isLive) return withOutcome(summary);
-    return { ...summary, ...this.waitingOf(run), ...(!this.#shell.machine.hasQuorum() && { noQuorum: true }) };
+    const { exchanges } = reply;
+    if (!isLive) return { summary: withOutcome(summary), exchanges };
+    const noQuorum = !this.#shell.machine.hasQuorum() && ({ noQuorum: true } as const);
+    return { summary: { ...summary, ...this.waitingOf(run), ...noQuorum }, exchanges };
   }
 
   /** Returns what keeps a run from starting: its turn in the queue, or the end of an upgrade. */

@@ -11,7 +11,7 @@ const BODY = v.object({
   text: optional(v.string()),
   /** Set if `text` is not all of the body. */
   isCut: optional(v.literal(true)),
-  /** Says why there is no `text`. A body is discarded if the test does not read it and its status is below 400. */
+  /** Says why there is no `text`. A response's body is discarded if it was only slow, or if nothing read it and its status is below 400. */
   omitted: optional(v.picklist(["binary", "discarded"])),
 });
 

@@ -123,7 +123,7 @@ const zones = v.custom<Record<string, v.InferOutput<typeof ZONE_SUMMARY>>>(
 );
 
 /** The failures of one step that have the same cause. */
-/** A row of a data file. `line` counts from 1. A table that is written in the plan has its name and its row's number. */
+/** A row of a data file. If a table has no lines, `file` is like `data.users`, and `line` is the row's number from 1. */
 export const DATA_ROW = v.object({ file: v.string(), line: amount });
 
 /** One occurrence of a failure, or one slow request. It lacks the fields that its protocol or its failure does not have. */

@@ -152,6 +152,7 @@ export type In =
       readonly run: RunId;
       readonly tablesAtMs?: number;
       readonly seriesAfter?: string | undefined;
+      readonly withExchanges?: true;
     }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot & WithRanges }
@@ -192,6 +193,8 @@ export type Reply =
       readonly kind: "summary";
       readonly summary: Summary;
       readonly isFolded?: true;
+      /** The JSON text for each example's id, if the run has ended or the input had `withExchanges`. */
+      readonly exchanges?: Readonly<Record<string, string>>;
       readonly silent: readonly MemberId[];
       readonly askedAtMs: number;
     }

@@ -242,6 +242,8 @@ export interface Query {
   readonly fromSecond?: number;
   /** The sender needs only totals and thresholds, so series may be merged into fewer (metrics/series/folding.ts). */
   readonly isFolded?: boolean;
+  /** The sender wants the headers and bodies of examples even from a member that has not finished the run. */
+  readonly withExchanges?: true;
 }
 
 /** A part is the combined results of some members of a view. It includes each member's report at most once. */

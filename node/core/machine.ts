@@ -368,7 +368,7 @@ export class SwarmMachine {
       case "summarise": {
         const run = this.runs.get(input.run);
         if (run === undefined) return this.#out.reply(token, { kind: "unknownRun" });
-        this.#results.gather(run, true, this.#nowMs, input.tablesAtMs, input.seriesAfter).tokens.push(token);
+        this.#results.gather(run, true, this.#nowMs, input).tokens.push(token);
       }
     }
   }
@@ -704,8 +704,10 @@ export class SwarmMachine {
       const isUnknown =
         run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
       const folded = gathering.pendingQuery.params.isFolded && ({ isFolded: true } as const);
+      const hasExchanges = !isUnknown && (gathering.pendingQuery.params.withExchanges || summary.endedAt !== null);
+      const exchanges = hasExchanges && { exchanges: this.#results.exchanges(gathering, summary) };
       for (const token of gathering.tokens) {
-        const query = { silent: this.#results.silentIn(gathering), askedAtMs: gathering.askedAtMs };
+        const query = { silent: this.#results.silentIn(gathering), askedAtMs: gathering.askedAtMs, ...exchanges };
         this.#out.reply(token, isUnknown ? { kind: "unknownRun" } : { kind: "summary", summary, ...folded, ...query });
       }
       // A partitioned minority may end a run only if it keeps generating the run's load (`onMinority: hold`).

@@ -290,6 +290,7 @@ export function overrideSettings(document: Document, values: SourceValues): void
     document["proxy"] = values.proxy.includes("://") ? values.proxy : `http://${values.proxy}`;
   if (typeof values["local-ips"] === "string") overrideLocalAddresses(document, values["local-ips"]);
   overrideStart(document, values);
+  overrideSamples(document, values);
   if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
   if (typeof values["max-connection-age"] === "number") {
@@ -308,6 +309,10 @@ export function overrideStart(document: Written, { "min-agents": minAgents, queu
 }
 
 /** `--warm-up 0` removes the key, so that the plan also runs on agents that do not know it. */
+export function overrideSamples(document: Written, values: SourceValues): void {
+  if (values["no-samples"]) document["samples"] = false;
+}
+
 export function overrideWarmUp(document: Record<string, unknown>, { "warm-up": warmUpMs }: SourceValues): void {
   if (warmUpMs === 0) delete document["warmUp"];
   else if (typeof warmUpMs === "number") document["warmUp"] = formatDuration(warmUpMs);

@@ -90,6 +90,8 @@ export interface Plan extends Traits {
   readonly maxConnectionAgeMs?: number;
   /** The response header, in lower case, that names the instance of the target. By default its address does. */
   readonly backendHeader?: string;
+  /** If false, the results keep no headers and nothing of a body. */
+  readonly samples?: false;
   /** What starts within this time after the start of the run is left out of thresholds, tables and comparisons. */
   readonly warmUpMs?: number;
   /** If set, the fraction `sample` of the requests is marked as sampled in a `traceparent` header. */
@@ -625,6 +627,8 @@ export interface DataTable {
   /** The rows of a large table are in this entry of `Plan.files`. */
   readonly file?: string;
   readonly rowCount?: number;
+  /** Where the rows are in the user's file. Absent for a table that is written in the plan. */
+  readonly source?: { readonly file: string; readonly lines: readonly number[] };
 }
 
 export type Aggregator = "avg" | "min" | "med" | "max" | "count" | "rate" | "value" | { readonly percentile: number };

@@ -16,7 +16,9 @@ import { MAX_ACTIONS } from "../core/runs/actions.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { MAX_UNREADABLE } from "../core/runs/unreadable-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
+import { MAX_EXAMPLES, MAX_ROWS } from "../metrics/series/examples.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
+import { MAX_TALLIES, TALLY_KINDS } from "../metrics/series/spread.ts";
 import { MAX_SLOWEST } from "../metrics/series/traces.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { LIMITS as PLAN_LIMITS } from "../plan/defaults.ts";
@@ -128,6 +130,9 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "SeriesList.series": MAX_LISTED_SERIES,
   "Series.tags": 2 * MAX_TAGS,
   "Series.traces": MAX_SLOWEST,
+  "Series.examples": MAX_EXAMPLES,
+  "Example.rows": MAX_ROWS,
+  "Spread.tallies": TALLY_KINDS.length * MAX_TALLIES,
   "Sketch.gap": BUCKETS,
   "Sketch.count": BUCKETS,
 };

@@ -33,6 +33,7 @@ export function queryFromWire(wire: Loose): Query {
   const fromSecond = count(wire, "fromSecond");
   if (fromSecond > 0) query.fromSecond = fromSecond;
   if (wire["folded"] === true) query.isFolded = true;
+  if (wire["withExchanges"] === true) query.withExchanges = true;
   return query;
 }
 

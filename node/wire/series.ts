@@ -31,9 +31,10 @@ import {
   texts,
   timeMs,
 } from "./check.ts";
+import { exampleFromWire, exampleToWire, spreadFromWire, spreadToWire } from "./examples.ts";
 
 /** Types are sent by index, so new ones must be appended. */
-const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requests", "failures", "traces"];
+const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requests", "failures", "traces", "slowest"];
 
 /** Returns the position of a text in the table, and adds the text if it is new. */
 type Intern = (text: string) => number;
@@ -74,7 +75,15 @@ function valueToWire(value: SeriesValue, intern: Intern): Loose {
         waiting: sketchToWire(value.waiting, 0),
       };
     case "failures":
-      return { count: value.count, sample: intern(value.sample.slice(0, MAX_SAMPLE_BYTES)), traceId: value.traceId };
+      return {
+        count: value.count,
+        sample: intern(value.sample.slice(0, MAX_SAMPLE_BYTES)),
+        traceId: value.traceId,
+        examples: value.examples?.map(exampleToWire),
+        spread: value.spread && spreadToWire(value.spread),
+      };
+    case "slowest":
+      return { examples: value.examples.map(exampleToWire) };
     case "traces":
       // Send only the slowest requests. The others are exemplars, which only this agent's exporters use.
       return { traces: value.requests.slice(0, MAX_SLOWEST) };
@@ -170,8 +179,12 @@ function valueFromWire(type: SeriesType, wire: Loose, table: Table): SeriesValue
       const sample = table.text(count(wire, "sample"));
       if (sample.length > MAX_SAMPLE_BYTES) throw invalid(`a sample is longer than ${MAX_SAMPLE_BYTES} bytes`);
       const traceId = text(wire, "traceId") === "" ? {} : { traceId: traceIdOf(wire) };
-      return { type, count: count(wire, "count"), sample, ...traceId };
+      const [examples, spread] = [messages(wire, "examples").map(exampleFromWire), message(wire, "spread")];
+      const evidence = { ...(examples.length > 0 && { examples }), ...(spread && { spread: spreadFromWire(spread) }) };
+      return { type, count: count(wire, "count"), sample, ...traceId, ...evidence };
     }
+    case "slowest":
+      return { type, examples: messages(wire, "examples").map(exampleFromWire) };
     case "traces":
       return { type, requests: keptTraces(messages(wire, "traces").map(tracedFromWire)) };
   }

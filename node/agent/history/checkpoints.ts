@@ -11,7 +11,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { hasEnded } from "../../summary/state.ts";
 import type { Store } from "./store.ts";
-import type { Entry } from "./stored-run.ts";
+import type { Entry, Gathered } from "./stored-run.ts";
 
 const CHECK_MS = 500;
 /** A checkpoint is renewed after a tenth of the run's time so far, within these limits. A long run's summary is large. */
@@ -26,8 +26,8 @@ export interface CheckpointsOptions {
   /** Returns whether this agent is one of those that store a run as soon as it has ended. */
   isFirstKeeper(): boolean;
   record(run: string): RunRecord | undefined;
-  gather(run: string): Promise<Summary>;
-  bytesOf(record: RunRecord, summary: Summary): Buffer;
+  gather(run: string): Promise<Gathered>;
+  bytesOf(record: RunRecord, gathered: Gathered): Buffer;
   isInSwarm(entry: Entry): boolean;
   /** Resolves to true if the history has the run, with at least these results. */
   isStored(entry: Entry): Promise<boolean>;
@@ -83,13 +83,13 @@ export class Checkpoints {
     for (const [run] of due) {
       // A change of state during the query makes the run due again.
       this.#dueAtMs.set(run, performance.now() + MIN_PAUSE_MS);
-      const [known, summary] = [record(run), await gather(run)];
+      const [known, { summary, exchanges }] = [record(run), await gather(run)];
       if (known === undefined || hasEnded(summary)) {
         this.#dueAtMs.delete(run);
         continue;
       }
       if (this.#dueAtMs.get(run) !== 0) this.#dueAtMs.set(run, performance.now() + pauseMsAfter(summary));
-      await store.put(bytesOf(known, asInterrupted(summary)));
+      await store.put(bytesOf(known, { summary: asInterrupted(summary), exchanges }));
     }
   }
 

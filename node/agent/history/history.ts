@@ -5,7 +5,6 @@ import { within } from "../../common/within.ts";
 import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import { awaitsTurn } from "../../core/runs/queue-record.ts";
-import type { Summary } from "../../core/summary-type.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import { maskedDocument } from "../../plan/credentials/document.ts";
 import { hasEnded } from "../../summary/state.ts";
@@ -20,6 +19,7 @@ import {
   type Entry,
   entryOf,
   exactIdOf,
+  type Gathered,
   type Judgement,
   revisionOf,
   SCHEMA,
@@ -51,13 +51,21 @@ export interface HistoryOptions {
   /** Returns the live members that support the run history. */
   members(): readonly Reachable[];
   record(run: string): RunRecord | undefined;
-  /** Gathers the summary of a run from the agents' memory. With `tablesAtSeconds`, an active run's tables may be left out. */
-  gather(run: string, tablesAtSeconds?: number): Promise<Summary>;
+  /** Gathers the summary of a run from the agents' memory. */
+  gather(run: string, wanted: Wanted): Promise<Gathered>;
 }
 
+/** With `tablesAtSeconds`, an active run's tables may be left out. A run that has ended always has its exchanges. */
+export interface Wanted {
+  readonly tablesAtSeconds?: number | undefined;
+  readonly seriesAfter?: string | undefined;
+  readonly withExchanges?: true;
+}
+
+const ONLY_IF_ENDED: Wanted = { tablesAtSeconds: Infinity };
+
 /** The agents' own summary of a run, and what commands have added to it. */
-export interface JudgedSummary {
-  readonly summary: Summary;
+export interface JudgedSummary extends Gathered {
   readonly judgement?: Judgement | undefined;
 }
 
@@ -96,7 +104,7 @@ export class History {
         return place >= 0 && place < COPIES;
       },
       record,
-      gather,
+      gather: (run) => gather(run, { withExchanges: true }),
       bytesOf: (known, last) => bytesOf(storedRunOf(known, last, undefined)),
       isInSwarm: (entry) => {
         const known = record(entry.run);
@@ -138,7 +146,8 @@ export class History {
    * Stores a final summary that this agent has gathered, and returns the most complete summary known, with its judgement.
    * An earlier stored summary is more complete if agents that held results have left since.
    */
-  async settle(record: RunRecord, summary: Summary): Promise<JudgedSummary> {
+  async settle(record: RunRecord, gathered: Gathered): Promise<JudgedSummary> {
+    const { summary } = gathered;
     const { coverage, reported } = summary.agents;
     const isWhole = coverage === 1 && reported > 0;
     const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
@@ -146,10 +155,14 @@ export class History {
       isWhole && !hasShrunk ? null : this.readOf(record),
       this.#keepers.exchange([idOf(record)]),
     ]);
-    const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
+    const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored : gathered;
     // Wait for the write, because a client may shut down every agent as soon as it has the final summary.
     await within(MAX_WAIT_MS, this.#save(record, best));
-    return { summary: best, judgement: this.#keepers.judgements.get(idOf(record))?.judgement };
+    return {
+      summary: best.summary,
+      exchanges: best.exchanges,
+      judgement: this.#keepers.judgements.get(idOf(record))?.judgement,
+    };
   }
 
   /**
@@ -158,7 +171,7 @@ export class History {
    */
   async judge(run: StoredRun | (JudgedSummary & { readonly record: RunRecord }), added: Judgement): Promise<void> {
     const judgement = { ...run.judgement, ...added };
-    const stored = "record" in run ? storedRunOf(run.record, run.summary, judgement) : { ...run, judgement };
+    const stored = "record" in run ? storedRunOf(run.record, run, judgement) : { ...run, judgement };
     const bytes = bytesOf(stored);
     const entry = entryOf(stored, bytes.length);
     const write = async (): Promise<unknown> => {
@@ -253,26 +266,28 @@ export class History {
   async #storeWhenEnded(record: RunRecord): Promise<void> {
     const [run, { signal }] = [record.spec.id, this.#closed];
     for (let pauseMs = CHECK_MS / 2; ; pauseMs = Math.min(1.5 * pauseMs, STANDBY_MS)) {
-      const summary = await this.#options.gather(run, Infinity);
-      if (hasEnded(summary)) return void (await this.#save(this.#options.record(run) ?? record, summary));
+      const gathered = await this.#options.gather(run, ONLY_IF_ENDED);
+      if (hasEnded(gathered.summary)) return void (await this.#save(this.#options.record(run) ?? record, gathered));
       await sleep(pauseMs, null, { signal, ref: false });
     }
   }
 
-  #save(record: RunRecord, summary: Summary): Promise<unknown> {
+  #save(record: RunRecord, gathered: Gathered): Promise<unknown> {
+    const { summary } = gathered;
     const publishedAtMs = publishedAtOf(record);
     const seen = this.#seen.get(summary.run);
     if (seen?.entry.publishedAtMs === publishedAtMs && seen.entry.revision >= revisionOf(summary)) return seen.saved;
     for (const run of this.#seen.keys()) if (this.#options.record(run) === undefined) this.#seen.delete(run);
-    const saved = this.#inBackground(this.#write(record, summary));
+    const saved = this.#inBackground(this.#write(record, gathered));
     this.#seen.set(summary.run, { entry: entryOf({ publishedAtMs, summary }, 0), saved });
     return saved;
   }
 
-  async #write(record: RunRecord, summary: Summary): Promise<void> {
+  async #write(record: RunRecord, gathered: Gathered): Promise<void> {
+    const { summary } = gathered;
     // Do not store an empty summary. An agent gets one if it joined after the run and can reach no participant.
     if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
-    const run = storedRunOf(record, summary, this.#keepers.judgements.get(idOf(record))?.judgement);
+    const run = storedRunOf(record, gathered, this.#keepers.judgements.get(idOf(record))?.judgement);
     const bytes = bytesOf(run);
     if (!(await this.#put(bytes))) await this.#keepers.spread([entryOf(run, bytes.length)], async () => bytes);
   }
@@ -306,11 +321,11 @@ export class History {
     if (runs.length === 0) return;
     const gatherAll = async (): Promise<void> => {
       for (const run of runs) {
-        const [record, summary] = [
+        const [record, gathered] = [
           this.#options.record(run),
-          await this.#options.gather(run, Infinity).catch(() => null),
+          await this.#options.gather(run, ONLY_IF_ENDED).catch(() => null),
         ];
-        if (record !== undefined && summary !== null && hasEnded(summary)) void this.#save(record, summary);
+        if (record !== undefined && gathered !== null && hasEnded(gathered.summary)) void this.#save(record, gathered);
       }
     };
     await within(MAX_WAIT_MS, (this.#filling ??= gatherAll().finally(() => (this.#filling = null))));
@@ -357,12 +372,13 @@ export class History {
   }
 }
 
-function storedRunOf(record: RunRecord, summary: Summary, judgement: Judgement | undefined): StoredRun {
+function storedRunOf(record: RunRecord, { summary, exchanges }: Gathered, judgement: Judgement | undefined): StoredRun {
   return {
     schema: SCHEMA,
     publishedAtMs: publishedAtOf(record),
     level: record.spec.level ?? 0,
     summary,
+    ...(Object.keys(exchanges ?? {}).length > 0 && { exchanges }),
     plan: maskedDocument(record.spec.document),
     ...(judgement && { judgement }),
   };

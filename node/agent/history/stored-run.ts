@@ -16,13 +16,18 @@ import { targetOf } from "../run-view.ts";
 
 export const SCHEMA = "loadswarm.stored-run/1";
 
-export interface StoredRun {
+export interface Gathered {
+  readonly summary: Summary;
+  /** The headers and bodies of the summary's examples by their ids, each as JSON text. */
+  readonly exchanges?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface StoredRun extends Gathered {
   readonly schema: typeof SCHEMA;
   /** Tells two runs with the same id apart. An idempotency key produces the same run id again in a restarted swarm. */
   readonly publishedAtMs: number;
   /** The protocol level of the release that published the run. Releases before 0.11 stored none. */
   readonly level?: number;
-  readonly summary: Summary;
   /** This is the plan's document with its credentials masked. */
   readonly plan: unknown;
   readonly judgement?: Judgement;

@@ -1,13 +1,12 @@
 // Formats requests, responses and their timings for `debug`. Secrets are masked, and the caller escapes the lines.
 
 import { decompressed } from "../../bodies/content-coding.ts";
+import { headersOf } from "../../engine/session/occurrence.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Protocol } from "../../plan/types.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { startOf } from "../../protocols/contract/request-body.ts";
-import { METHODS_WITH_BODY } from "../../protocols/http/grammar.ts";
 import { reasonOfStatus } from "../../protocols/http/response-text.ts";
-import { withUserAgent } from "../../protocols/http/user-agent.ts";
 import { fillerOf } from "../../protocols/socket/filler.ts";
 import { bodyLines, type Style } from "./body-lines.ts";
 
@@ -22,30 +21,20 @@ export function requestLines(protocol: Protocol, request: PreparedRequest, style
 
 /** Returns the first line of a request, and its headers or settings as alternating names and values. */
 function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: number): [string, readonly string[]] {
-  const { method, origin, path, headers } = request;
+  const { method, origin, path } = request;
+  const headers = headersOf(protocol === "sse" ? "http" : protocol, request, bodyBytes);
   switch (protocol) {
     case "http":
-    case "sse": {
-      if (request.isObserved === true) return [`${method} ${origin}${path}`, headers];
-      const has = (name: string): boolean => headers.some((each, i) => i % 2 === 0 && each.toLowerCase() === name);
-      const host = has("host") ? [] : ["host", new URL(origin).host];
-      const addsLength = !has("content-length") && (bodyBytes > 0 || METHODS_WITH_BODY.has(method));
-      const length = addsLength ? ["content-length", String(bodyBytes)] : [];
-      return [`${method} ${origin}${path}`, [...host, ...withUserAgent(headers), ...length]];
-    }
+    case "sse":
+      return [`${method} ${origin}${path}`, headers];
     case "grpc":
-      return [`gRPC ${origin}${path}`, withUserAgent(headers)];
+      return [`gRPC ${origin}${path}`, headers];
     case "ws":
       return [`${method.toLowerCase()} ${origin}${path}`, headers];
     case "socket":
       return [`send ${bodyBytes} bytes to ${origin}`, []];
-    default: {
-      const { mqtt, settings, values } = request.message ?? {};
-      const fields = Object.entries(
-        mqtt === undefined ? { ...settings, ...values } : { topic: values?.["topic"], ...(mqtt as object) },
-      ).filter(([, value]) => typeof value !== "object");
-      return [`${method.toLowerCase()} to ${origin}${path}`, [...fields.flat().map(String), ...headers]];
-    }
+    default:
+      return [`${method.toLowerCase()} to ${origin}${path}`, headers];
   }
 }
 

@@ -1,7 +1,15 @@
 // Builds the summary's list of failures and its counts of failed captures from the failure series.
 
-import { FLOW_ITERATIONS, type IterationFailure, OTHER } from "../../metrics/series/series.ts";
+import { mergeValues } from "../../metrics/series/merge.ts";
+import {
+  type Failures,
+  FLOW_ITERATIONS,
+  type IterationFailure,
+  OTHER,
+  type SeriesKey,
+} from "../../metrics/series/series.ts";
 import type { Failure, Summary } from "../summary-type.ts";
+import type { EvidenceOf } from "./examples.ts";
 import type { Merged } from "./merge-reports.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { addCount, sum } from "./sums.ts";
@@ -10,29 +18,31 @@ import { addCount, sum } from "./sums.ts";
 export const MAX_FAILURES = 100;
 
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */
-export function failuresOf(merged: Merged): Failure[] {
+export function failuresOf(merged: Merged, evidenceOf?: EvidenceOf): Failure[] {
   const all = byCause(merged).sort(byFrequency);
   const rest = new Map<string, number>();
   for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);
   const sums = [...rest].map(([kind, count]) => ({ name: OTHER, status: 0, kind, reason: OTHER, count }));
-  return [...all.slice(0, MAX_FAILURES), ...sums.sort(byFrequency)];
+  const listed = all.slice(0, MAX_FAILURES).map(({ value, scenarios, ...failure }): Failure => ({
+    ...failure,
+    ...(value.sample !== "" && { sample: value.sample }),
+    ...(value.traceId !== undefined && { traceId: value.traceId }),
+    ...evidenceOf?.(failure.name, scenarios, value),
+  }));
+  return [...listed, ...sums.sort(byFrequency)];
 }
 
 /** Returns one failure for each step and cause. A script may use the same step name in several scenarios. */
-function byCause({ readings }: Merged): Failure[] {
-  const failures = new Map<string, Failure>();
-  for (const series of readings.failures.all) {
-    const { count, sample, traceId } = series.value;
-    if (count === 0) continue;
-    const [name, kind, reason] = [tagOf(series, "name"), tagOf(series, "kind"), tagOf(series, "reason")];
-    const status = Number(tagOf(series, "status")) || 0;
-    const key = JSON.stringify([name, status, kind, reason]);
-    const failure = failures.getOrInsert(key, { name, status, kind, reason, count: 0 });
-    failure.count += count;
-    if (sample !== "" && (failure.sample === undefined || sample < failure.sample)) failure.sample = sample;
-    if (traceId !== undefined && traceId <= (failure.traceId ?? traceId)) failure.traceId = traceId;
-  }
-  return [...failures.values()];
+function byCause({ readings }: Merged): (Failure & { value: Failures; scenarios: Set<string> })[] {
+  const causeOf = (series: SeriesKey): string[] =>
+    ["name", "status", "kind", "reason"].map((tag) => tagOf(series, tag));
+  const counted = readings.failures.all.filter(({ value }) => value.count > 0);
+  return Array.from(Map.groupBy(counted, (series) => JSON.stringify(causeOf(series))).values(), (same) => {
+    const [name = "", status, kind = "", reason = ""] = causeOf(same[0]!);
+    const value = same.map((series) => series.value).reduce((a, b) => mergeValues(a, b));
+    const scenarios = new Set(same.map((series) => tagOf(series, "scenario")));
+    return { name, status: Number(status) || 0, kind, reason, count: value.count, value, scenarios };
+  });
 }
 
 function byFrequency(a: Failure, b: Failure): number {

@@ -5,7 +5,14 @@
 // small samples and hundreds of agents name nobody. One that served only a part of the run must also stand out from all
 // requests of that time, so that a ramp names nobody.
 
-import { BY_AGENT, BY_INSTANCE, OTHER, type Series, UNREACHED } from "../../metrics/series/series.ts";
+import {
+  BY_AGENT,
+  BY_INSTANCE,
+  FAILED_CHECKS_BY_INSTANCE,
+  OTHER,
+  type Series,
+  UNREACHED,
+} from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { isOfWarmUp } from "../../metrics/series/warm-up.ts";
 import { differenceOf, EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
@@ -36,7 +43,7 @@ const [MAX_ADDRESSES, MAX_SLOW_AGENTS] = [50, 10];
 const MAX_SCENARIOS = 3;
 
 /** The requests of one instance or agent in one scenario. */
-interface Sample {
+export interface Sample {
   readonly name: string;
   /** The origin of an instance, or the zone of an agent. */
   readonly among: string;
@@ -45,6 +52,8 @@ interface Sample {
   readonly durations: SketchData;
   readonly requests: number;
   readonly failed: number;
+  /** The responses of an instance that only a check has failed. */
+  readonly failedChecks: number;
   /** The first and the last interval of the time series in which it had requests. */
   readonly first: number;
   readonly last: number;
@@ -129,13 +138,15 @@ export function slowAgentsOf({ readings, intervals }: Merged): Pick<Summary, "sl
   return { slowAgents };
 }
 
-function samplesOf(readings: Readings, metrics: typeof BY_AGENT, nameTag: string, amongTag: string): Sample[] {
+export function samplesOf(readings: Readings, metrics: typeof BY_AGENT, nameTag: string, amongTag: string): Sample[] {
   const valuesOf = (metric: string) =>
     new Map(readings.tableOf(metric).all.map(({ tags, value }) => [JSON.stringify(tags), value]));
   const [trends, gauges] = [valuesOf(metrics.durations), valuesOf(metrics.intervals)];
+  const counters = valuesOf(FAILED_CHECKS_BY_INSTANCE);
   return readings.tableOf(metrics.failed).all.flatMap((series) => {
     const key = JSON.stringify(series.tags);
     const [trend, gauge, rate] = [trends.get(key), gauges.get(key), series.value];
+    const counter = counters.get(key);
     if (rate.type !== "rate" || gauge?.type !== "gauge") return [];
     return {
       name: tagOf(series, nameTag),
@@ -145,6 +156,7 @@ function samplesOf(readings: Readings, metrics: typeof BY_AGENT, nameTag: string
       durations: trend?.type === "trend" ? trend.sketch : EMPTY_SKETCH,
       requests: rate.total,
       failed: rate.hits,
+      failedChecks: counter?.type === "counter" ? counter.sum : 0,
       first: gauge.min,
       last: gauge.max,
     };
@@ -153,10 +165,12 @@ function samplesOf(readings: Readings, metrics: typeof BY_AGENT, nameTag: string
 
 function partOf(all: readonly Sample[], contrasts: ReadonlyMap<Sample, Contrast>, quantileOf: Quantile): Part {
   const problem = all.map((sample) => contrasts.get(sample)).find((contrast) => contrast !== undefined);
+  const failedChecks = sum(all.map((one) => one.failedChecks));
   return {
     name: all[0]!.name,
     requests: sum(all.map(({ requests }) => requests)),
     failed: sum(all.map(({ failed }) => failed)),
+    ...(failedChecks > 0 && { failedChecks }),
     duration: trendOf(
       mergeAll(all, ({ durations }) => durations),
       quantileOf,
@@ -174,13 +188,13 @@ function contrastsOf(samples: Sample[], intervals: Merged["intervals"], quantile
   const contrasts = new Map<Sample, Contrast>();
   for (const like of Map.groupBy(samples, ({ among, scenario }) => JSON.stringify([among, scenario])).values()) {
     if (like.length < 2 || like[0]!.scenario === OTHER) continue;
-    const [requests, failed] = [sum(like.map((one) => one.requests)), sum(like.map((one) => one.failed))];
+    const [requests, failed] = [sum(like.map((one) => one.requests)), sum(like.map(wrongOf))];
     const span = Math.max(...like.map(({ last }) => last)) - Math.min(...like.map(({ first }) => first)) + 1;
     const timeOf = ({ first, last }: Sample): Merged["intervals"] =>
       last - first + 1 < MIN_OVERLAP * span ? intervals.filter(({ index }) => index >= first && index <= last) : [];
     const judged = like.filter((own) => Math.min(own.requests, requests - own.requests) >= MIN_REQUESTS);
     for (const own of judged) {
-      const contrast = failing(own, { requests: requests - own.requests, failed: failed - own.failed }, () =>
+      const contrast = failing(own, { requests: requests - own.requests, failed: failed - wrongOf(own) }, () =>
         timeOf(own),
       );
       if (contrast !== null) contrasts.set(own, contrast);
@@ -197,6 +211,8 @@ function contrastsOf(samples: Sample[], intervals: Merged["intervals"], quantile
   }
   return contrasts;
 }
+
+const wrongOf = ({ failed, failedChecks }: Sample): number => failed + failedChecks;
 
 type OwnTime = () => Merged["intervals"];
 
@@ -217,11 +233,11 @@ function slowness(own: SketchData, others: SketchData, ownTime: OwnTime, quantil
 
 function failing(own: Sample, others: Pick<Sample, "requests" | "failed">, ownTime: OwnTime): Contrast | null {
   const isFar = (rate: number, from: number): boolean => rate >= MIN_FACTOR * from && rate >= from + MIN_EXCESS_FAILED;
-  const [rate, othersRate] = [own.failed / own.requests, others.failed / others.requests];
+  const [rate, othersRate] = [wrongOf(own) / own.requests, others.failed / others.requests];
   // If both sides were alike, this would be their rate.
-  const common = (own.failed + others.failed) / (own.requests + others.requests);
+  const common = (wrongOf(own) + others.failed) / (own.requests + others.requests);
   const error = Math.hypot(errorOf(common, own.requests), errorOf(common, others.requests));
-  if (own.failed < MIN_REQUESTS / 2 || !isFar(rate, othersRate) || rate - othersRate < error) return null;
+  if (wrongOf(own) < MIN_REQUESTS / 2 || !isFar(rate, othersRate) || rate - othersRate < error) return null;
   const meanwhile = ownTime();
   const requests = sum(meanwhile.map((interval) => interval.requests)) - own.requests;
   if (requests > 0 && !isFar(rate, (sum(meanwhile.map(({ failed }) => failed)) - own.failed) / requests)) return null;

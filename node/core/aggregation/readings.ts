@@ -2,6 +2,7 @@
 
 import { DROP_REASONS, PHASES, type ScenarioTotals } from "../../metrics/results.ts";
 import { addExactly, type ExactSum } from "../../metrics/series/exact-sum.ts";
+import { type Example, examplesIn } from "../../metrics/series/examples.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type {
   Counter,
@@ -162,6 +163,7 @@ export class Readings {
   readonly failures: SeriesTable<SeriesOf<Failures>>;
   /** These are the sampled requests that the run has kept, the slowest first. */
   readonly traces: Traces["requests"];
+  readonly slowest: readonly Example[];
   readonly #tables = new Map<string, SeriesTable<SeriesOf<Reading>>>();
   readonly #known = new Map<readonly SeriesKey[], Map<string, Reading | null>>();
   readonly #declared: DeclaredMetrics;
@@ -176,6 +178,7 @@ export class Readings {
     this.requests = counted.length === this.steps.all.length ? this.steps : new SeriesTable(counted);
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
     this.traces = (byType.get("traces")?.[0]?.value as Traces | undefined)?.requests ?? [];
+    this.slowest = (byType.get("slowest") ?? []).flatMap(examplesIn);
     for (const type of TYPES) {
       for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => ADDS_TO.get(one.metric) ?? one.metric)) {
         if ((this.typeOf(metric) ?? type) === type)

@@ -36,6 +36,7 @@ import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { countedMsOf, type RateSeconds, rateSecondsOf, scenarioMsOf } from "./counted-time.ts";
 import { defaultThresholdsOf, unjudgedOf } from "./default-thresholds.ts";
+import { evidenceIn, type EvidenceOf, slowestRequestsOf } from "./examples.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -164,8 +165,9 @@ export function summarise(
     ...breakdownOf(merged, plan, clock),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
-    ...outcomesOf(merged, plan),
+    ...outcomesOf(merged, plan, evidenceIn(merged, members, clock)),
     ...causesOf(facts, members, clock, done),
+    ...slowestRequestsOf(merged, members),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
@@ -262,11 +264,12 @@ function wholeRunOf(plan: Plan, measured: Merged, clock: Clock): Pick<Summary, "
 function outcomesOf(
   merged: Merged,
   { thresholds }: Plan,
+  evidenceOf: EvidenceOf,
 ): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows" | "unjudged"> {
   return {
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged),
+    failures: failuresOf(merged, evidenceOf),
     ...throwingFlowsOf(merged),
     ...unjudgedOf(thresholds, merged.readingsFor({})),
   };

@@ -3,6 +3,7 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import { Folding } from "../../metrics/series/folding.ts";
 import { sortSeries, union } from "../../metrics/series/merge.ts";
+import { withOwnTallies } from "../aggregation/common.ts";
 import { agentSeries } from "../aggregation/outliers.ts";
 import { emptyZoneSeries, zoneSeries } from "../aggregation/zones.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -57,7 +58,13 @@ export class ZoneReport {
     const own = agentSeries(series, this.#membership.own(), this.#node, active);
     return own.length === 0
       ? snapshot
-      : { ...snapshot, totals: { ...snapshot.totals, series: union(series, sortSeries(own)) } };
+      : {
+          ...snapshot,
+          totals: {
+            ...snapshot.totals,
+            series: union(withOwnTallies(series, this.#membership.own()), sortSeries(own)),
+          },
+        };
   }
 
   #withZone(snapshot: Snapshot, run: RunRecord): Snapshot {

@@ -3,7 +3,7 @@
 
 import { ANY_POINTS } from "../aggregation/series-cursor.ts";
 import type { Agreement } from "../agreement/agreement.ts";
-import type { Bitset, Question } from "../frame.ts";
+import type { Bitset } from "../frame.ts";
 import {
   LONG_AGO,
   RETRY_TIMEOUT_MS,
@@ -105,11 +105,20 @@ export class Coordinator {
   }
 
   /** Returns a collection of the run's results that is already in progress and that a second request can share. */
-  inProgress(run: RunId, withSeries: boolean, isFolded: boolean, question?: Question): Gather | undefined {
+  inProgress(
+    withSeries: boolean,
+    wanted: Pick<QueryParams, "run" | "isFolded" | "withExchanges" | "question">,
+  ): Gather | undefined {
+    const { run, isFolded, withExchanges, question } = wanted;
     return [...this.#open].find((one) => {
       const { params } = one.pendingQuery;
       const isSame = one.run === run && isSameQuestion(params.question, question);
-      return isSame && (one.withSeries || !withSeries) && (isFolded || !params.isFolded);
+      return (
+        isSame &&
+        (one.withSeries || !withSeries) &&
+        (isFolded || !params.isFolded) &&
+        (params.withExchanges || !withExchanges)
+      );
     });
   }
 

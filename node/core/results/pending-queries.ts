@@ -12,7 +12,7 @@ import { hasAllSeries } from "./reports.ts";
 
 /** The parameters of a query that are the same for every recipient. */
 export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">> &
-  Pick<Query, "fromSecond" | "isFolded" | "question">;
+  Pick<Query, "fromSecond" | "isFolded" | "withExchanges" | "question">;
 
 export function isSameQuestion(a: Question | undefined, b: Question | undefined): boolean {
   const keyOf = (question?: Question): string => JSON.stringify(question, ["kind", "scenario", "startTimeMs", "atMs"]);

@@ -1,6 +1,7 @@
 // Replicates this agent's reports to linked neighbours, which respond for it if it crashes. A replica that has missed a
 // report requests it again.
 
+import { exchangesLengthOf } from "../../metrics/series/examples.ts";
 import type { Frame, Report } from "../frame.ts";
 import { MAX_ACTIVE_RUNS, MAX_HANDOVER_BYTES, MAX_REPLICATED_BYTES_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
@@ -79,7 +80,9 @@ export class Replication {
       if (shared?.since !== since) {
         const delta = this.#reports.changesAfter(run, this.#self, since);
         if (delta === null) continue;
-        shared = { since, frame: { reports: [delta] }, sizeBytes: reportBytes(delta.snapshot) };
+        // Exchanges are sent once, and have their own limit. They must not hold back the counts just as failures begin.
+        const sizeBytes = reportBytes(delta.snapshot) - exchangesLengthOf(delta.snapshot.totals.series ?? []);
+        shared = { since, frame: { reports: [delta] }, sizeBytes };
       }
       budget.bytes -= shared.sizeBytes;
       deltas.set(peer, shared.frame);

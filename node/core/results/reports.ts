@@ -9,6 +9,7 @@ import {
   type Snapshot,
   type Totals,
 } from "../../metrics/results.ts";
+import { withoutExchanges } from "../../metrics/series/examples.ts";
 import { Folding } from "../../metrics/series/folding.ts";
 import type { Query, Report } from "../frame.ts";
 import { MAX_HELD_SERIES } from "../limits.ts";
@@ -40,7 +41,7 @@ export interface OwnReport {
   readonly atMs: number;
 }
 
-type Wanted = Required<Pick<Query, "fromPoint" | "sinceMs">> & Pick<Query, "fromSecond" | "isFolded">;
+type Wanted = Required<Pick<Query, "fromPoint" | "sinceMs">> & Pick<Query, "fromSecond" | "isFolded" | "withExchanges">;
 
 export function hasAllSeries({ snapshot, isSeriesDelta }: Report): boolean {
   return isSeriesDelta !== true && (snapshot.totals.series?.length ?? 0) > 0;
@@ -120,10 +121,14 @@ export class Reports {
    * Returns a member's totals, its time series from `fromPoint` on, and whether an earlier point has changed since
    * `sinceMs`. Returns null if no report of the member is stored.
    */
-  own(run: RunId, member: MemberId, { fromPoint, sinceMs, fromSecond = 0, isFolded }: Wanted): OwnReport | null {
+  own(run: RunId, member: MemberId, wanted: Wanted): OwnReport | null {
+    const { fromPoint, sinceMs, fromSecond = 0, isFolded, withExchanges } = wanted;
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined) return null;
-    const { totals, done: isDone, atMs } = latestOf(held, isFolded);
+    const { totals: whole, done: isDone, atMs } = latestOf(held, isFolded);
+    // Exchanges would make up most of each response during a run. At its end, the history needs them with the summary.
+    const isWhole = withExchanges || (isDone && !isFolded) || whole.series === undefined;
+    const totals = isWhole ? whole : { ...whole, series: withoutExchanges(whole.series!) };
     if (fromPoint === NO_SERIES) return { totals, points: [], isStale: false, isDone, atMs };
     const { points, seconds } = this.timeSeries(run, member, { fromPoint, fromSecond });
     const isStale = held.points.hasChangedBefore(fromPoint, sinceMs);

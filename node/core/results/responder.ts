@@ -87,7 +87,7 @@ export class Responder {
     const isTooMany = this.#served.size >= MAX_PENDING_QUERIES;
     if (isTooMany) this.#out.dropped.gathers++;
     if (view === null || isTooMany) return this.#respondAlone(from, query, true);
-    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0, isFolded, question } = query;
+    const { run, have, fromPoint = 0, sinceMs = 0, fromSecond = 0, isFolded, withExchanges, question } = query;
     const params = {
       run,
       have,
@@ -95,6 +95,7 @@ export class Responder {
       sinceMs,
       fromSecond,
       ...(isFolded && { isFolded }),
+      ...(withExchanges && { withExchanges }),
       ...(question && { question }),
     };
     const pendingQuery = new PendingQuery(view, params);

@@ -2,12 +2,15 @@
 // and gathers them on request.
 
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
+import { MAX_EXCHANGES_LENGTH } from "../../metrics/series/examples.ts";
 import { isFoldable, MAX_UNFOLDED } from "../../metrics/series/folding.ts";
 import { requestsOf } from "../../plan/requests.ts";
+import { exchangesOf } from "../aggregation/examples.ts";
 import type { AddedUp } from "../aggregation/merge-reports.ts";
 import { ANY_POINTS } from "../aggregation/series-cursor.ts";
 import { summarise } from "../aggregation/summary.ts";
 import type { ToolFields } from "../aggregation/tools.ts";
+import type { In } from "../events.ts";
 import type { Frame, Question } from "../frame.ts";
 import {
   ASSUMED_STEP_BYTES,
@@ -32,6 +35,11 @@ import { type Answer, Responder } from "./responder.ts";
 import { Series } from "./series.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, Transfers } from "./transfers.ts";
+
+/** A query for the exchanges of a run that is going on is much larger than those before it may have been. */
+const EXCHANGES_MS = TIMEOUT_TRANSFERS * transferMs(MAX_EXCHANGES_LENGTH);
+
+type Wanted = Omit<Extract<In, { kind: "summarise" }>, "kind" | "token" | "run">;
 
 export class Results {
   readonly #self: MemberId;
@@ -164,8 +172,9 @@ export class Results {
    * merged (`isFolded`) if `withSeries` is false, or if the client's detailed tables from `tablesAtMs` are still
    * recent. `seriesAfter` is the client's cursor in the time series.
    */
-  gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number, seriesAfter?: string): Gather {
-    const gather = this.#gatherFor(run, withSeries, nowMs, tablesAtMs);
+  gather(run: RunRecord, withSeries: boolean, nowMs: number, wanted: Wanted = {}): Gather {
+    const { seriesAfter } = wanted;
+    const gather = this.#gatherFor(run, withSeries, nowMs, wanted);
     // Clients that share a summary get the whole series if their cursors differ, and have the same one from then on.
     if (withSeries && seriesAfter !== ANY_POINTS && seriesAfter !== gather.seriesAfter)
       gather.seriesAfter = gather.seriesAfter === ANY_POINTS ? seriesAfter : undefined;
@@ -176,7 +185,7 @@ export class Results {
   poll(run: RunId, question: Question, nowMs: number): Gather {
     const params = { run, question, have: [], fromPoint: NO_SERIES, sinceMs: nowMs, isFolded: true };
     const settings = { withSeries: false, extraMs: this.#slowerMs(), mayDial: () => true };
-    return this.#coordinator.inProgress(run, false, true, question) ?? this.#coordinator.open(params, settings, nowMs);
+    return this.#coordinator.inProgress(false, params) ?? this.#coordinator.open(params, settings, nowMs);
   }
 
   /** Returns the extra time that a query gets while members are short of CPU. */
@@ -184,20 +193,21 @@ export class Results {
     return this.#membership.agreement.slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
   }
 
-  #gatherFor(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
+  #gatherFor(run: RunRecord, withSeries: boolean, nowMs: number, { tablesAtMs, withExchanges }: Wanted): Gather {
     const id = run.spec.id;
     const isFolded = !withSeries || (tablesAtMs !== undefined && this.#areFresh(run, tablesAtMs, nowMs));
-    const inProgress = this.#coordinator.inProgress(id, withSeries, isFolded);
+    const detail = { run: id, ...(isFolded && { isFolded }), ...(withExchanges && { withExchanges }) };
+    const inProgress = this.#coordinator.inProgress(withSeries, detail);
     if (inProgress !== undefined) return inProgress;
     const { view, slowdown } = this.#membership.agreement;
     const gone = this.#reports.members(id).filter((member) => !view.has(member));
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    const extraMs = Math.max(this.#slowerMs(), this.#extraMs(run, isFolded, nowMs));
+    const extraMs = Math.max(this.#slowerMs(), this.#extraMs(run, isFolded, nowMs), withExchanges ? EXCHANGES_MS : 0);
     // To query members that did not respond, a gather opens dozens of new connections. An agent that is short of CPU
     // cannot afford those handshakes, so its live summaries do without such members.
     const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
-    const params = { run: id, have, ...series, ...(isFolded && { isFolded }) };
+    const params = { ...detail, have, ...series };
     const gather = this.#coordinator.open(params, { withSeries, extraMs, mayDial }, nowMs);
     gather.control = run.control;
     return gather;
@@ -291,6 +301,12 @@ export class Results {
     };
     const single = this.#reports.totalsOf(run.spec.id, reported, params.isFolded);
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs, this.#toolFieldsOf);
+  }
+
+  /** Returns the headers and bodies of the examples in the summary that a gather has given. */
+  exchanges({ run, pendingQuery }: Gather, summary: Summary): Record<string, string> {
+    const held = this.#reports.totalsOf(run, new Set()).map(({ totals }) => totals.series ?? []);
+    return exchangesOf(summary, [pendingQuery.collected.totals.series ?? [], ...held]);
   }
 
   /**

@@ -1,5 +1,6 @@
 // Holds the series of one agent's newest report, and tracks which report last changed each of them.
 
+import { areSameExamples, examplesIn, withExamples } from "../../metrics/series/examples.ts";
 import { compareSeries, sortSeries, union } from "../../metrics/series/merge.ts";
 import type { Series, SeriesValue } from "../../metrics/series/series.ts";
 import { isSameSketch, type SketchData } from "../../metrics/sketch.ts";
@@ -8,6 +9,8 @@ export class SeriesChanges {
   #all: readonly Series[] = [];
   /** For each series, the sequence number of the last complete report that changed it. Only this agent's reports use it. */
   #changedIn: readonly number[] = [];
+  /** The same for the examples of each failure. A count changes every second, and its examples seldom do. */
+  readonly #examplesIn = new WeakMap<Series, number>();
   /** The sequence number of the last report that dropped a series, for example because the series was evicted. */
   #removedIn = 0;
   /**
@@ -46,6 +49,10 @@ export class SeriesChanges {
       }
       const isSame = before[i] === series || (order === 0 && isSameValue(before[i]!.value, series.value));
       changedIn[at] = isSame ? this.#changedIn[i]! : sequence;
+      if (series.value.type === "failures") {
+        const isKnown = order === 0 && areSameExamples(examplesIn(before[i]!), examplesIn(series));
+        this.#examplesIn.set(series, (isKnown && this.#examplesIn.get(before[i]!)) || sequence);
+      }
       if (order === 0) i++;
     }
     if (i < before.length) this.#removedIn = sequence;
@@ -55,22 +62,36 @@ export class SeriesChanges {
 
   /** Returns the series changed since report `sequence`, or null if a series was removed, which a delta cannot express. */
   after(sequence: number): readonly Series[] | null {
-    return sequence < this.#removedIn ? null : this.all.filter((_, i) => this.#changedIn[i]! > sequence);
+    if (sequence < this.#removedIn) return null;
+    const changed = this.all.filter((_, i) => this.#changedIn[i]! > sequence);
+    return changed.map((one) => ((this.#examplesIn.get(one) ?? Infinity) > sequence ? one : withExamples(one, [])));
   }
 
   /** Merges `#waiting` into `#all`. The sort is stable, so the last version of each series is the newest. */
   #addWaiting(): void {
     const later = this.#waiting.sort(compareSeries);
-    const newest = later.filter((series, i) => i + 1 === later.length || compareSeries(series, later[i + 1]!) !== 0);
-    this.#all = union(this.#all, newest, (_, series) => series);
+    const newest: Series[] = [];
+    for (const series of later) {
+      const isKnown = newest.length > 0 && compareSeries(newest.at(-1)!, series) === 0;
+      newest.push(isKnown ? updated(newest.pop()!, series) : series);
+    }
+    this.#all = union(this.#all, newest, updated);
     this.#waiting = [];
   }
 }
 
-/** Compares two values of the same type. Except for traces, every field is a number, a string or a sketch. */
+function updated(before: Series, after: Series): Series {
+  return after.value.type === "failures" && !after.value.examples ? withExamples(after, examplesIn(before)) : after;
+}
+
+/** Compares two values of the same type. In most types, every field is a number, a string or a sketch. */
 function isSameValue(a: SeriesValue, b: SeriesValue): boolean {
   if (a === b) return true;
   if (a.type === "traces") return JSON.stringify(a) === JSON.stringify(b);
+  if (a.type === "failures" || a.type === "slowest") {
+    const [left, right] = [a, b].map((value) => JSON.stringify({ ...value, examples: null }));
+    return left === right && areSameExamples(examplesIn({ value: a }), examplesIn({ value: b }));
+  }
   const fields = Object.keys(a) as (keyof SeriesValue)[];
   if (fields.length !== Object.keys(b).length) return false;
   return fields.every((field) => {

@@ -3,7 +3,8 @@
 
 import { packedTextOf } from "../../metrics/packed-sketch.ts";
 import type { Snapshot } from "../../metrics/results.ts";
-import type { Series, SeriesValue } from "../../metrics/series/series.ts";
+import type { Example } from "../../metrics/series/examples.ts";
+import type { Failures, Series, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 
 /** The fixed overhead, in bytes, of a report, a series, a tag and a histogram (sketch). */
@@ -51,11 +52,23 @@ function valueBytes(value: SeriesValue, table: Set<string>): number {
       return packedBytes(duration) + (latency === duration ? 0 : packedBytes(latency)) + packedBytes(waiting);
     }
     case "failures":
-      return textBytes(value.sample, table) + (value.traceId === undefined ? 0 : TRACE_ID_BYTES);
+      return textBytes(value.sample, table) + (value.traceId === undefined ? 0 : TRACE_ID_BYTES) + evidenceBytes(value);
+    case "slowest":
+      return evidenceBytes(value);
     case "traces":
       return textBytes(JSON.stringify(value.requests), new Set());
   }
 }
+
+function evidenceBytes({ examples = [], spread }: Pick<Failures, "examples" | "spread">): number {
+  let bytes = spread === undefined ? 0 : Buffer.byteLength(JSON.stringify(spread));
+  for (const example of examples) bytes += exampleBytes.getOrInsertComputed(example, measured);
+  return bytes;
+}
+
+const exampleBytes = new WeakMap<Example, number>();
+const measured = ({ exchange = "", ...rest }: Example): number =>
+  Buffer.byteLength(JSON.stringify(rest)) + Buffer.byteLength(exchange);
 
 function textBytes(text: string, table: Set<string>): number {
   if (table.has(text)) return 0;

@@ -94,7 +94,6 @@ async function preparedOf(asked: Request, url: URL, given: unknown, sender: Requ
     body,
     timeoutMs,
     keepBody: true,
-    keepHeaders: true,
     http,
     network,
   };

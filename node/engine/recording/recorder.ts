@@ -2,6 +2,7 @@
 
 import { MAX_FOLDED_SERIES } from "../../budget/limits.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
+import { MAX_EXAMPLES } from "../../metrics/series/examples.ts";
 import { foldedKey, isEvictable, keyOf, rowKey } from "../../metrics/series/merge.ts";
 import {
   GROUP_DURATION,
@@ -94,7 +95,7 @@ export class Recorder {
   }
 
   /** Returns the slot in which a value for `slot` is recorded now. `value` is given for a trend. */
-  #placed(slot: number, value = 0): number {
+  placed(slot: number, value = 0): number {
     const { warmUp } = this;
     if (warmUp === null) return slot;
     if (!(this.#durationSlots.has(slot) ? warmUp.covers(value) : warmUp.coversNow())) return slot;
@@ -131,7 +132,7 @@ export class Recorder {
   /** Adds to a counter. As in `set` and `observe`, NaN and Infinity are ignored, because they would ruin the total. */
   add(given: number, n: number): void {
     if (!Number.isFinite(n)) return;
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     this.#numbers[slot + VALUE]! += n;
     this.#words[2 * slot + VERSION]!++;
   }
@@ -139,7 +140,7 @@ export class Recorder {
   /** Sets a gauge at the swarm time `atMs`. */
   set(given: number, value: number, atMs: number): void {
     if (!Number.isFinite(value)) return;
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     const numbers = this.#numbers;
     if (value < numbers[slot + VALUE + MIN]!) numbers[slot + VALUE + MIN] = value;
     if (value > numbers[slot + VALUE + MAX]!) numbers[slot + VALUE + MAX] = value;
@@ -150,7 +151,7 @@ export class Recorder {
 
   /** Counts one outcome of a rate, such as a check. */
   hit(given: number, passed: boolean): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     this.#numbers[slot + (passed ? VALUE : MISSES)]!++;
     this.#words[2 * slot + VERSION]!++;
   }
@@ -158,7 +159,7 @@ export class Recorder {
   /** Adds a value to a trend. */
   observe(given: number, value: number, times = 1): void {
     if (!Number.isFinite(value)) return;
-    const slot = this.#placed(given, value);
+    const slot = this.placed(given, value);
     const bucket = trendBucketOf(value);
     const page = this.#trendPage(slot, bucket >> PAGE_BITS);
     include(this.#numbers, slot + VALUE, value);
@@ -169,7 +170,7 @@ export class Recorder {
 
   /** Counts a request that has ended with a response or an error. */
   request(given: number, bytesSent: number, bytesReceived: number): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     const numbers = this.#numbers;
     numbers[slot + VALUE]!++;
     numbers[slot + SENT]! += bytesSent;
@@ -179,7 +180,7 @@ export class Recorder {
 
   /** Counts a request that was interrupted, or that the target never read. */
   unanswered(given: number, bytesSent: number, bytesReceived: number): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     const numbers = this.#numbers;
     numbers[slot + UNANSWERED]!++;
     numbers[slot + SENT]! += bytesSent;
@@ -189,7 +190,7 @@ export class Recorder {
 
   /** Adds bytes that belong to no request, such as those of pushed messages. */
   traffic(given: number, bytesSent: number, bytesReceived: number): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     this.#numbers[slot + SENT]! += bytesSent;
     this.#numbers[slot + RECEIVED]! += bytesReceived;
     this.#words[2 * slot + VERSION]!++;
@@ -200,7 +201,7 @@ export class Recorder {
    * series with the tag `UNTIMED`, whose durations stay out of the time series.
    */
   timings(given: number, durationMs: number, latencyMs: number, waitingMs: number, isTimed = true): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     // Clock rounding can make a duration slightly negative.
     const tookMs = durationMs > 0 ? durationMs : 0;
     const sinceDueMs = latencyMs > 0 ? latencyMs : 0;
@@ -238,7 +239,7 @@ export class Recorder {
 
   /** Counts a failure, and returns true if `setSample` has not been called for its series yet. */
   failure(given: number): boolean {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     this.#numbers[slot + VALUE]!++;
     this.#words[2 * slot + VERSION]!++;
     return this.#words[2 * slot + SAMPLE] === 0;
@@ -246,7 +247,7 @@ export class Recorder {
 
   /** Stores the first example text of a failure series, even if empty. It keeps whole characters up to MAX_SAMPLE_BYTES. */
   setSample(given: number, text: string): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
     Atomics.store(this.#words, 2 * slot + SAMPLE, at);
@@ -255,16 +256,50 @@ export class Recorder {
 
   /** Keeps the first trace id that a failure is given. */
   setTraceId(given: number, traceId: string): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     if (this.#words[2 * slot + layout.TRACE_ID_AT] !== 0) return;
     const at = this.#store(traceId);
     Atomics.store(this.#words, 2 * slot + layout.TRACE_ID_AT, at);
     this.#words[2 * slot + VERSION]!++;
   }
 
+  /** Adds the text of an example to a failure that has room for one. `slot` is a result of `placed`. */
+  addExample(slot: number, text: string): void {
+    const first = 2 * slot + layout.EXAMPLES_AT;
+    const free = this.#words.subarray(first, first + MAX_EXAMPLES).indexOf(0);
+    if (free < 0) return;
+    const at = this.#store(text);
+    Atomics.store(this.#words, first + free, at);
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Replaces the text that `REWRITTEN_AT` describes. `slot` is a result of `placed`. */
+  rewrite(slot: number, text: string): void {
+    const { BUFFER, REWRITTEN_AT } = layout;
+    const bytes = Buffer.byteLength(text);
+    const current = this.#words[2 * slot + REWRITTEN_AT]!;
+    let at = current && this.#words[2 * current + BUFFER.other]!;
+    if (at === 0 || this.#numbers[at + BUFFER.capacity]! < bytes) {
+      at = this.#allocate(BUFFER.text + 1 + Math.ceil(bytes / 4));
+      this.#numbers[at + BUFFER.capacity] = 2 * bytes;
+    }
+    const words = this.#words;
+    Atomics.store(words, 2 * at + BUFFER.stamp, 0);
+    this.#numbers[at + BUFFER.text] = Buffer.from(this.#memory, (at + BUFFER.text + 1) * 8, bytes).write(text);
+    words[2 * at + BUFFER.other] = current;
+    Atomics.store(words, 2 * at + BUFFER.stamp, (current && words[2 * current + BUFFER.stamp]!) + 1);
+    Atomics.store(words, 2 * slot + REWRITTEN_AT, at);
+    words[2 * slot + VERSION]!++;
+  }
+
+  /** Returns what `rewrite` has last been given, or "". */
+  rewritten(slot: number): string {
+    return new SeriesView(this.#memory).rewritten(slot);
+  }
+
   /** Keeps a traced request if it is among the slowest of the run, or the slowest of its time window. */
   trace(given: number, request: TracedRequest): void {
-    const slot = this.#placed(given);
+    const slot = this.placed(given);
     const ofRun = placeAmongSlowest(this.#numbers, slot, request.durationMs);
     const ofWindow = placeInWindow(this.#numbers, slot, request.durationMs, request.endMs);
     if (ofRun === 0 && ofWindow === 0) return;

@@ -2,6 +2,7 @@
 // pages of histogram buckets in the order in which they were first needed. A position counts Float64 elements from the
 // start, so the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
 
+import { MAX_EXAMPLES } from "../../metrics/series/examples.ts";
 import type { SeriesType } from "../../metrics/series/series.ts";
 import { MAX_SLOWEST, WINDOWS } from "../../metrics/series/traces.ts";
 import { BUCKETS } from "../../metrics/sketch.ts";
@@ -58,6 +59,15 @@ export const MISSES = VALUE + 1;
 export const SET_AT = VALUE + 3;
 /** This Uint32 field of a failure is the position of the text of a trace id. */
 export const TRACE_ID_AT = 2 * (VALUE + 1);
+/**
+ * This Uint32 field is the position of a text that is rewritten: the spread of a failure, or the slowest requests. Two
+ * buffers take turns, so that one is whole even if the thread is terminated. A buffer has two Uint32 fields, which are
+ * the position of the other buffer and a stamp that is 0 during a write. Its capacity in bytes and its text follow.
+ */
+export const REWRITTEN_AT = TRACE_ID_AT + 1;
+export const BUFFER = { other: 0, stamp: 1, capacity: 1, text: 2 } as const;
+/** From this Uint32 field on, a failure has the position of the text of each example. */
+export const EXAMPLES_AT = REWRITTEN_AT + 1;
 /** Each traced request is stored as four numbers and a text. The text is cut to this many bytes (trace-entries.ts). */
 export const TRACE_BYTES = 384;
 export const TRACE_FIELDS = 4 + TRACE_BYTES / 8;
@@ -73,7 +83,8 @@ export const WAITING = LATENCY + SKETCH_FIELDS;
 export const RECORDS: Readonly<Record<SeriesType, { readonly fields: number; readonly extremes: readonly number[] }>> =
   {
     counter: { fields: VALUE + 1, extremes: [] },
-    failures: { fields: VALUE + 2, extremes: [] },
+    failures: { fields: Math.ceil((EXAMPLES_AT + MAX_EXAMPLES) / 2), extremes: [] },
+    slowest: { fields: VALUE + 2, extremes: [] },
     traces: { fields: VALUE + (MAX_SLOWEST + WINDOWS) * TRACE_FIELDS, extremes: [] },
     rate: { fields: MISSES + 1, extremes: [] },
     gauge: { fields: SET_AT + 1, extremes: [VALUE] },

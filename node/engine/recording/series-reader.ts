@@ -1,6 +1,7 @@
 // Sums the series of an agent's load threads. It caches the sums, and rereads only the series that have changed.
 
 import { endpointKeyOf, isOfEndpoint, isOfUrl, MAX_URL_SERIES } from "../../metrics/series/endpoints.ts";
+import { withBoundedExamples } from "../../metrics/series/examples.ts";
 import { Folding } from "../../metrics/series/folding.ts";
 import {
   compareSeries,
@@ -88,15 +89,16 @@ export class SeriesReader {
   /** These counts tell when the limits on series must be enforced, which is costly because it reads every series. */
   #evictable = 0;
   #failures = 0;
+  #hasFailures = false;
   #mayOverflow = false;
 
-  /** `member` is the agent that the sampled traces are attributed to. */
+  /** `member` is the agent that examples and sampled traces are attributed to. */
   constructor(member = "") {
     this.#member = member;
   }
 
   add(memory: SharedArrayBuffer): void {
-    this.#threads.push({ view: new SeriesView(memory), records: [] });
+    this.#threads.push({ view: new SeriesView(memory, this.#member), records: [] });
   }
 
   /** Returns the durations of all requests, at a cost that does not depend on the number of series. */
@@ -134,7 +136,8 @@ export class SeriesReader {
     const overflows = sortSeries(Array.from(this.#overflows.values(), this.#seriesOf));
     if (!this.#mayOverflow) {
       const series = union(kept, overflows);
-      return this.#failures + overflows.length > MAX_SAMPLES ? withBoundedSamples(series) : series;
+      const sampled = this.#failures + overflows.length > MAX_SAMPLES ? withBoundedSamples(series) : series;
+      return this.#hasFailures ? withBoundedExamples(sampled) : sampled;
     }
     this.#mayOverflow = false;
     const series = mergeSeries(kept, overflows);
@@ -167,6 +170,7 @@ export class SeriesReader {
       this.#byKey.set(text, (entry = this.#entryOf(text)));
       this.#byTags.set(entry.key.tags, entry);
       const isFailure = entry.key.type === "failures";
+      this.#hasFailures ||= isFailure;
       this.#hasTooManyUrls ||= isOfEndpoint(entry.key);
       if (isEvictable(entry.key) && !entry.isOfUrl)
         this.#mayOverflow = isFailure || ++this.#evictable > MAX_SERIES || this.#mayOverflow;

@@ -3,8 +3,10 @@
 import { BucketWriter } from "../../metrics/packed-buckets.ts";
 import { packedSketch } from "../../metrics/packed-sketch.ts";
 import { finite } from "../../metrics/series/exact-sum.ts";
+import { earliest, type Example, MAX_EXAMPLES } from "../../metrics/series/examples.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Requests, SeriesType, SeriesValue } from "../../metrics/series/series.ts";
+import type { Spread } from "../../metrics/series/spread.ts";
 import { keptTraces } from "../../metrics/series/traces.ts";
 import { BUCKETS, EMPTY_SKETCH, onGrid, type SketchData } from "../../metrics/sketch.ts";
 import * as layout from "./series-layout.ts";
@@ -18,9 +20,12 @@ export class SeriesView {
   words: Uint32Array = new Uint32Array(0);
   #bytes: Buffer = Buffer.alloc(0);
   readonly #memory: SharedArrayBuffer;
+  readonly #member: string;
+  readonly #examples = new Map<number, Example>();
 
-  constructor(memory: SharedArrayBuffer) {
+  constructor(memory: SharedArrayBuffer, member = "") {
     this.#memory = memory;
+    this.#member = member;
     this.#refresh();
   }
 
@@ -36,7 +41,35 @@ export class SeriesView {
   /** Returns the text whose position is stored in `words[link]`, or "" if there is none. */
   text(link: number): string {
     const at = this.follow(link, 1);
-    if (at === 0) return "";
+    return at === 0 ? "" : this.#textAt(at);
+  }
+
+  /** Returns the text of a record's field `REWRITTEN_AT`, or "" if there is none. */
+  rewritten(slot: number): string {
+    const { BUFFER, REWRITTEN_AT } = layout;
+    for (;;) {
+      const at = this.follow(2 * slot + REWRITTEN_AT, BUFFER.text + 1);
+      if (at === 0) return "";
+      const stamp = Atomics.load(this.words, 2 * at + BUFFER.stamp);
+      const text = this.#textAt(at + BUFFER.text);
+      if (stamp !== 0 && stamp === Atomics.load(this.words, 2 * at + BUFFER.stamp)) return text;
+    }
+  }
+
+  /** Returns the examples of a failure. They never change, so each is parsed once. */
+  examples(slot: number): Example[] {
+    const examples: Example[] = [];
+    for (let link = 2 * slot + layout.EXAMPLES_AT; examples.length < MAX_EXAMPLES && this.words[link] !== 0; link++)
+      examples.push(this.#examples.getOrInsertComputed(link, () => this.attributed(JSON.parse(this.text(link)))));
+    return examples;
+  }
+
+  /** Adds the agent to an example, and makes its id unique in the swarm. */
+  attributed(example: Example): Example {
+    return { ...example, id: `${this.#member.slice(-6)}${example.id}`, member: this.#member };
+  }
+
+  #textAt(at: number): string {
     const end = (at + 1) * 8 + this.numbers[at]!;
     if (end > this.#bytes.length) this.#refresh();
     return this.#bytes.toString("utf8", (at + 1) * 8, end);
@@ -81,8 +114,21 @@ function readOne(type: Exclude<SeriesType, "requests">, { view, slot }: Source):
     }
     case "failures": {
       const [sample, traceId] = [view.text(2 * slot + layout.SAMPLE), view.text(2 * slot + layout.TRACE_ID_AT)];
-      return { type, count: field(VALUE), sample, ...(traceId !== "" && { traceId }) };
+      const [examples, spread] = [earliest(view.examples(slot)), view.rewritten(slot)];
+      return {
+        type,
+        count: field(VALUE),
+        sample,
+        ...(traceId !== "" && { traceId }),
+        ...(examples.length > 0 && { examples }),
+        ...(spread !== "" && { spread: JSON.parse(spread) as Spread }),
+      };
     }
+    case "slowest":
+      return {
+        type,
+        examples: (JSON.parse(view.rewritten(slot) || "[]") as Example[]).map((one) => view.attributed(one)),
+      };
     case "traces":
       return { type, requests: keptTraces(readEntries(view.numbers, view.words, slot)) };
     case "trend": {

@@ -1,6 +1,7 @@
 // Handles one request of a VU at a time: waits until load may be sent, calls the driver, and records the result.
 
 import { CUT_OFF_MS } from "../../budget/limits.ts";
+import type { Actor } from "../../common/actor.ts";
 import type { CustomMetricType } from "../../plan/types.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { Repeated } from "../../protocols/http/last-exchange.ts";
@@ -12,8 +13,10 @@ import { TargetWatch } from "../recording/target-watch.ts";
 import { type Answers, answersOf, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
+import { Evidence } from "./evidence.ts";
 import type { Waiter } from "./gate.ts";
 import { withCredentials } from "./observer.ts";
+import { occurrenceOf } from "./occurrence.ts";
 import type { Operation } from "./operation.ts";
 import { workFor } from "./pulse.ts";
 import { Wait } from "./wait.ts";
@@ -33,6 +36,7 @@ export interface Caller {
 export interface CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
+  readonly actor: Actor | undefined;
   /** The run's number for `workFor`. */
   readonly mark: number;
   /** The target closed an idle connection without reading the request. */
@@ -47,10 +51,13 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   readonly #context: SessionContext;
   readonly #answers: Answers;
   readonly #delays: OwnDelays;
+  readonly #evidence: Evidence;
   readonly #wait: Wait;
   #operation: Operation | null = null;
   #request: PreparedRequest | null = null;
   #caller: Caller | null = null;
+  /** A package's request can outlast the iteration that has sent it. */
+  #actor: Actor | undefined = undefined;
   /** Latency is measured from this time. It is NaN if the request has no scheduled time. */
   #intendedMs = Number.NaN;
   /** This is true while the driver has the request. */
@@ -68,6 +75,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#context = owner.context;
     this.#answers = answersOf(owner.context);
     this.#delays = OwnDelays.of(owner.context.arena.series);
+    this.#evidence = Evidence.of(owner.context.arena.series);
     this.#wait = new Wait(TargetWatch.of(owner.context.arena.series).openCalls, owner.context.scenario);
   }
 
@@ -93,12 +101,11 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
-    const { observer, tracer, instances } = this.#context;
+    const { observer, tracer } = this.#context;
     const isTraced = tracer !== undefined && operation.isTraced && request.isObserved !== true;
     const sent = isTraced ? tracer.traced(request) : request;
-    this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false, keepHeaders: true };
-    if (instances?.needsHeaders === true && this.#request.keepHeaders === false)
-      this.#request = { ...this.#request, keepHeaders: true };
+    this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false };
+    this.#actor = this.#owner.actor;
     this.#caller = caller;
     this.#intendedMs = intendedMs;
     this.#first = null;
@@ -176,10 +183,16 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#delays.onExchange(exchange, durationMs);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     if (tracer !== undefined) exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
-    const isFailed = operation.record(request, exchange, this.#intendedMs);
+    const instance = exchange.peer ? instances?.of(request, exchange) : undefined;
+    exchange.actor = this.#actor;
+    exchange.instance = instance;
+    if (instance !== undefined) operation.servedBy(instance);
+    const isFailed = (exchange.isFailed = operation.record(request, exchange, this.#intendedMs));
+    if (durationMs > this.#evidence.slowFromMs && (exchange.error === null || exchange.error === "timeout"))
+      this.#evidence.addSlow(operation.name, durationMs, occurrenceOf(request, exchange, isFailed));
     this.#wait.end(exchange, isFailed);
     if (exchange.traceId !== undefined) tracer?.record(operation, exchange, isFailed);
-    if (exchange.peer) instances?.record(request, exchange, isFailed, durationMs, intervalOf(exchange.endMs));
+    instance?.record(exchange, isFailed, durationMs, intervalOf(exchange.endMs));
     return isFailed;
   }
 
@@ -201,7 +214,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   }
 
   onErrorEvent(reason: string): void {
-    this.#operation!.recordErrorEvent(this.#request!, reason);
+    this.#operation!.recordErrorEvent(this.#request!, reason, this.#actor);
   }
 
   onDeferred(): void {
@@ -282,8 +295,9 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   #resend(exchange: Exchange): void {
     const request = this.#request!;
+    exchange.actor = this.#actor;
     if (exchange.error === "idle_close") this.#operation!.recordUnread(request, exchange);
-    else this.#operation!.recordRepeated(exchange);
+    else this.#operation!.recordRepeated(request, exchange);
     this.#first ??= exchange;
     // The attempts share one timeout.
     this.#request = {
@@ -302,6 +316,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const operation = this.#operation!;
     const request = this.#request!;
     const caller = this.#clear();
+    exchange.actor = this.#actor;
     this.#context.observer?.onResponse(operation, exchange, true);
     if (exchange.error === "idle_close") {
       operation.recordUnread(request, exchange);

@@ -34,8 +34,6 @@ export interface Evaluation {
   readonly captures: readonly string[];
   /** True if a check or capture reads the response body. */
   readonly needsBody: boolean;
-  /** True if a check or capture reads response headers, or reads the body, which needs `content-encoding`. */
-  readonly needsHeaders: boolean;
   /** If true, `evaluate` is called even if there is no check and no capture. */
   readonly watchesOutcome?: boolean;
   /** If true, the reason of a failure says so if cookies may have caused it, because the test has not asked for them. */
@@ -56,7 +54,6 @@ export const NO_EVALUATION: Evaluation = {
   checks: [],
   captures: [],
   needsBody: false,
-  needsHeaders: false,
   isExpected: () => true,
   evaluate() {},
   actualOf: () => NO_VALUE,

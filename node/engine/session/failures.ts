@@ -1,6 +1,7 @@
-// Records why the requests, checks and captures of one step fail. Text is masked and sampled only for the first failure
-// of its kind, so a run in which everything fails is about as fast as any other.
+// Records why the requests, checks and captures of one step fail. Text is masked and sampled only for the first failures
+// of their kind, so a run in which everything fails is about as fast as any other.
 
+import type { Actor } from "../../common/actor.ts";
 import { REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { FAILURES, type IterationFailure, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
@@ -8,9 +9,14 @@ import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { isRedirect } from "../../protocols/http/redirect.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { type Evaluation, NO_VALUE } from "./evaluation.ts";
+import { Evidence } from "./evidence.ts";
+import type { Instance } from "./instances.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
+import { withCredentials } from "./observer.ts";
+import { occurrenceOf, sentOf } from "./occurrence.ts";
 import { bodyTextOf, shown } from "./sample.ts";
 
 type KindWithoutResponse = ErrorKind | IterationFailure | "test_fail" | "repeated" | "error_event" | "call";
@@ -34,6 +40,7 @@ interface Cause {
 
 export class StepFailures {
   readonly #series: Recorder;
+  readonly #evidence: Evidence;
   readonly #tags: readonly Tag[];
   readonly #evaluation: Evaluation;
   readonly #causes: Cause[] = [];
@@ -42,61 +49,93 @@ export class StepFailures {
   #latestKind: Kind = "status";
   #latestReason = "";
   #latestSlot = 0;
+  /** The step's requests by the index of the instance that has served them, and their sum. */
+  readonly #served: number[] = [];
+  #servedInAll = 0;
 
   /** `isReserved` is false if `name` does not come from the plan, as with the URL of a script's request. */
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
     this.#series = series;
+    this.#evidence = Evidence.of(series);
     this.#tags = [...reservedTags({ scenario }), { name: "name", value: name, isReserved }];
     this.#evaluation = evaluation;
+  }
+
+  /** A load balancer may send a step to only some instances, so its failures are compared with its own requests. */
+  servedBy({ index }: Instance): void {
+    const served = this.#served;
+    while (served.length <= index) served.push(0);
+    served[index]!++;
+    this.#servedInAll++;
   }
 
   /** Counts a request that ended with an error or an unexpected status. */
   request(request: PreparedRequest, exchange: Exchange): void {
     const note = this.#evaluation.notesCookies && mayBeForCookies(request, exchange) ? REASON.withCookies : "";
     const slot = this.#slotOf(exchange.status, exchange.error ?? "status", exchange.reason() + note, request);
-    if (this.#count(slot, exchange)) this.#sample(slot, locationTextOf(exchange) ?? bodyTextOf(exchange), request);
+    if (this.#count(slot, request, exchange))
+      this.#sample(slot, locationTextOf(exchange) ?? bodyTextOf(exchange), request);
   }
 
-  errorEvent(request: PreparedRequest, reason: string): void {
-    this.#series.failure(this.#slotOf(0, "error_event", reason, request));
+  /** Counts a failure of a request whose status is not the cause. */
+  ofExchange(kind: KindWithoutResponse, reason: string, request: PreparedRequest, exchange: Exchange): void {
+    this.#count(this.#slotOf(0, kind, reason, null), request, exchange);
   }
 
-  /** Counts a failure that has no response. */
-  unsent(kind: KindWithoutResponse, reason: string, sample = ""): void {
+  /** Counts a failure that has happened on a stream or a connection, some time after `request` has opened it. */
+  ofConnection(kind: KindWithoutResponse, reason: string, request: PreparedRequest, actor: Actor | undefined): void {
+    const [slot, atMs] = [this.#slotOf(0, kind, reason, request), monotonicMs()];
+    this.#series.failure(slot);
+    if (this.#evidence.failed(slot, atMs, actor))
+      this.#evidence.addExample({ atMs, status: 0, actor, ...sentOf(withCredentials(request)) });
+  }
+
+  /** Counts a failure that has no request. */
+  unsent(kind: KindWithoutResponse | "check", reason: string, actor?: Actor, sample = "", atMs = monotonicMs()): void {
     const slot = this.#slotOf(0, kind, reason, null);
-    if (this.#series.failure(slot)) this.#sample(slot, sample, null);
+    if (this.#series.failure(slot) && this.#evidence.keepsSamples) this.#sample(slot, sample, null);
+    if (this.#evidence.failed(slot, atMs, actor)) this.#evidence.addExample({ atMs, status: 0, actor });
   }
 
   /** Counts a failed check of a script. The checked value is unknown, so the response is stored as the example. */
   scriptCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
+    exchange.instance?.recordFailedCheck(exchange);
     const slot = this.#slotOf(exchange.status, "check", name, null);
-    if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
+    if (this.#count(slot, request, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
   check(index: number, request: PreparedRequest, exchange: Exchange): void {
+    exchange.instance?.recordFailedCheck(exchange);
     const { name, field } = this.#evaluation.checks[index]!;
     const slot = this.#slotOfName(this.#causeOf(exchange.status, "check"), name);
-    if (!this.#count(slot, exchange)) return;
+    if (!this.#count(slot, request, exchange)) return;
     const actual = this.#evaluation.actualOf(index, exchange);
     this.#sample(slot, isCredentialName(field) && !NO_SECRETS.has(actual) ? MASK : actual, request);
   }
 
   capture(index: number, request: PreparedRequest, exchange: Exchange, problem: string | null = null): void {
+    exchange.instance?.recordFailedCheck(exchange);
     const cause = this.#causeOf(exchange.status, "missing_capture");
     const name = this.#evaluation.captures[index]!;
     const slot =
       problem === null
         ? this.#slotOfName(cause, name)
         : this.#slotOfReason(cause, `${name}, because ${problem}`, request);
-    if (!this.#count(slot, exchange)) return;
+    if (!this.#count(slot, request, exchange)) return;
     const nearest = this.#evaluation.nearestOf?.(index, exchange) ?? "";
     this.#sample(slot, nearest === "" ? bodyTextOf(exchange) : `(${nearest}) ${bodyTextOf(exchange)}`, request);
   }
 
-  /** Counts a failure, and returns true if no example text has been stored for it yet. */
-  #count(slot: number, { traceId }: Exchange): boolean {
+  /** Counts a failure, and returns true if it still needs a sample. */
+  #count(slot: number, request: PreparedRequest, exchange: Exchange): boolean {
+    const { traceId, startMs, actor, instance } = exchange;
     if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
-    return this.#series.failure(slot);
+    const needsSample = this.#series.failure(slot) && this.#evidence.keepsSamples;
+    // A thread whose connections all lead to one instance cannot tell how the target spreads the step.
+    const share = instance?.hasSiblings ? (this.#served[instance.index] ?? 0) / this.#servedInAll : 0;
+    if (this.#evidence.failed(slot, startMs, actor, instance?.name, share))
+      this.#evidence.addExample(occurrenceOf(request, exchange));
+    return needsSample;
   }
 
   /** Stores `text` as the example shown for a failure. Empty text is skipped, so that a later response can provide one. */

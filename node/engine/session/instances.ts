@@ -1,9 +1,16 @@
 // Records the requests of one scenario by the instance of the target that served them. An instance is an address, or the
 // value of the plan's `backendHeader`. core/aggregation/outliers.ts compares them.
 
-import { BY_INSTANCE, OTHER, type SeriesKey, UNREACHED } from "../../metrics/series/series.ts";
+import {
+  BY_INSTANCE,
+  FAILED_CHECKS_BY_INSTANCE,
+  OTHER,
+  type SeriesKey,
+  type SeriesType,
+  UNREACHED,
+} from "../../metrics/series/series.ts";
 import type { Peer } from "../../net/socket.ts";
-import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
+import type { Exchange, PreparedRequest, ServingInstance } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 
@@ -14,43 +21,63 @@ const MAX_NAME_LENGTH = 100;
 /** The addresses that could not be reached are looked up once in this many requests, because that takes microseconds. */
 const REQUESTS_PER_LOOK = 1000;
 
-interface Instance {
-  readonly durations: number;
-  readonly failed: number;
-  readonly intervals: number;
-  interval: number;
-  requests: number;
+type Slots = Readonly<Record<"durations" | "failed" | "intervals" | "failedChecks", number>>;
+
+export class Instance implements ServingInstance {
+  readonly name: string;
+  readonly index: number;
+  readonly isNamedByHeader: boolean;
+  hasSiblings = false;
+  requests = 0;
+  readonly #series: Recorder;
+  readonly #slots: Slots;
+  #interval = -1;
+
+  constructor(series: Recorder, slots: Slots, name: string, index: number, isNamedByHeader: boolean) {
+    this.#series = series;
+    this.#slots = slots;
+    this.name = name;
+    this.index = index;
+    this.isNamedByHeader = isNamedByHeader;
+  }
+
+  record(exchange: Exchange, isFailed: boolean, durationMs: number, interval: number): void {
+    this.add(isFailed, exchange.error === null || exchange.error === "timeout" ? durationMs : Number.NaN, interval);
+  }
+
+  /** A response counts once, however many checks it fails. */
+  recordFailedCheck(exchange: Exchange): void {
+    if (!exchange.isFailed && !exchange.hasFailedCheck) this.#series.add(this.#slots.failedChecks, 1);
+    exchange.hasFailedCheck = true;
+  }
+
+  add(isFailed: boolean, durationMs: number, interval: number): void {
+    const series = this.#series;
+    series.hit(this.#slots.failed, isFailed);
+    series.observe(this.#slots.durations, durationMs);
+    if (interval !== this.#interval) series.set(this.#slots.intervals, (this.#interval = interval), interval);
+  }
 }
 
 export class Instances {
-  /** If true, a request must keep the headers of its response. */
-  readonly needsHeaders: boolean;
   readonly #header: string | undefined;
   readonly #series: Recorder;
   readonly #scenario: string;
   readonly #byKey = new Map<string, Instance>();
   readonly #byPeer = new WeakMap<Peer, Instance>();
+  readonly #firstOfOrigin = new Map<string, Instance>();
 
   constructor(series: Recorder, scenario: string, header: string | undefined) {
-    this.needsHeaders = header !== undefined;
     this.#header = header;
     this.#series = series;
     this.#scenario = scenario;
   }
 
-  /** A request is left out if it reached no instance, met a limit of the generator, or got no such header. */
-  record(
-    { origin }: PreparedRequest,
-    exchange: Exchange,
-    isFailed: boolean,
-    durationMs: number,
-    interval: number,
-  ): void {
+  /** A request has no instance if it reached none, met a limit of the generator, or got no such header. */
+  of({ origin }: PreparedRequest, exchange: Exchange): Instance | undefined {
     const instance =
       this.#header === undefined ? this.#ofPeer(origin, exchange.peer) : this.#ofHeader(origin, exchange);
-    if (instance === null || exchange.error === "generator") return;
-    const hasDuration = exchange.error === null || exchange.error === "timeout";
-    this.#add(instance, isFailed, hasDuration ? durationMs : Number.NaN, interval);
+    return instance === null || exchange.error === "generator" ? undefined : instance;
   }
 
   /** Returns a function that records responses of a child process, whose header had this `value`. */
@@ -58,26 +85,19 @@ export class Instances {
     const instance = this.#ofValue(URL.parse(url)?.origin ?? "", value);
     return (durationMs) => {
       this.#series.warmUp?.requestTook(durationMs);
-      this.#add(instance, isFailed, durationMs, interval);
+      instance.add(isFailed, durationMs, interval);
       this.#series.warmUp?.requestTook(0);
     };
-  }
-
-  #add(instance: Instance, isFailed: boolean, durationMs: number, interval: number): void {
-    const series = this.#series;
-    series.hit(instance.failed, isFailed);
-    series.observe(instance.durations, durationMs);
-    if (interval !== instance.interval) series.set(instance.intervals, (instance.interval = interval), interval);
   }
 
   #ofPeer(origin: string, peer: Peer | null | undefined): Instance | null {
     if (!peer?.address) return null;
     let instance = this.#byPeer.get(peer);
     const isNew = instance === undefined;
-    if (instance === undefined) this.#byPeer.set(peer, (instance = this.#named(origin, nameOf(peer.address, peer))));
+    if (instance === undefined) this.#byPeer.set(peer, (instance = this.#named(origin, addressOf(peer.address, peer))));
     if (instance.requests++ % REQUESTS_PER_LOOK === 0 || isNew)
       for (const address of peer.unreached?.() ?? [])
-        this.#series.add(this.#series.intern(this.#keyOf(UNREACHED, origin, nameOf(address, peer)), "counter"), 0);
+        this.#series.add(this.#series.intern(this.#keyOf(UNREACHED, origin, addressOf(address, peer)), "counter"), 0);
     return instance;
   }
 
@@ -100,18 +120,22 @@ export class Instances {
     const known = this.#byKey.get(key);
     if (known !== undefined) return known;
     if (this.#byKey.size >= MAX_INSTANCES && origin !== OTHER) return this.#named(OTHER, OTHER);
-    const instance = {
-      durations: this.#series.intern(this.#keyOf(BY_INSTANCE.durations, origin, name), "trend"),
-      failed: this.#series.intern(this.#keyOf(BY_INSTANCE.failed, origin, name), "rate"),
-      intervals: this.#series.intern(this.#keyOf(BY_INSTANCE.intervals, origin, name), "gauge"),
-      interval: -1,
-      requests: 0,
+    const slotOf = (metric: string, type: SeriesType): number =>
+      this.#series.intern(this.#keyOf(metric, origin, name), type);
+    const slots = {
+      durations: slotOf(BY_INSTANCE.durations, "trend"),
+      failed: slotOf(BY_INSTANCE.failed, "rate"),
+      intervals: slotOf(BY_INSTANCE.intervals, "gauge"),
+      failedChecks: slotOf(FAILED_CHECKS_BY_INSTANCE, "counter"),
     };
+    const instance = new Instance(this.#series, slots, name, this.#byKey.size, this.#header !== undefined);
+    const first = this.#firstOfOrigin.getOrInsert(origin, instance);
+    if (first !== instance) first.hasSiblings = instance.hasSiblings = true;
     this.#byKey.set(key, instance);
     return instance;
   }
 }
 
-function nameOf(address: string, { port }: Peer): string {
+export function addressOf(address: string, { port }: Peer): string {
   return `${address.includes(":") ? `[${address}]` : address}:${port}`;
 }

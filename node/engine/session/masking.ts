@@ -18,7 +18,13 @@ export type RunMask = (text: string, request: PreparedRequest | null) => string;
 
 /** Call this for any text from outside before it is recorded, and before it is cut short. */
 export function maskCredentials(text: string, request: PreparedRequest | null, mask?: RunMask): string {
-  return maskShapes(maskEchoes(mask?.(text, request) ?? text, request === null ? [] : secretsOf(request)));
+  return maskerFor(request, mask)(text);
+}
+
+/** Returns `maskCredentials` for several texts of one request. */
+export function maskerFor(request: PreparedRequest | null, mask?: RunMask): (text: string) => string {
+  const secrets = request === null ? [] : secretsOf(request);
+  return (text) => maskShapes(maskEchoes(mask?.(text, request) ?? text, secrets));
 }
 
 /** Returns the credentials of a request in every encoding that a target may echo. */

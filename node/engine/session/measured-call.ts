@@ -2,6 +2,7 @@
 // that are counted themselves. It then keeps its own metrics, and is in no total.
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { Actor } from "../../common/actor.ts";
 import { classify } from "../../metrics/errors/outcome.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CALL_PROTOCOL, CALLS_WITH_REQUESTS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
@@ -9,6 +10,7 @@ import { monotonicMs } from "../../timing/clock.ts";
 import { TargetWatch, type WatchedEndpoint } from "../recording/target-watch.ts";
 import type { SessionContext } from "./context.ts";
 import { NO_EVALUATION } from "./evaluation.ts";
+import { Evidence } from "./evidence.ts";
 import { StepFailures } from "./failures.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { Wait } from "./wait.ts";
@@ -29,6 +31,7 @@ export class CallSeries {
   readonly context: SessionContext;
   readonly name: string;
   readonly failures: StepFailures;
+  readonly evidence: Evidence;
   readonly watched: WatchedEndpoint;
   readonly #tags: readonly Tag[];
   readonly #slots: number[] = [];
@@ -40,6 +43,7 @@ export class CallSeries {
     this.context = context;
     this.name = name;
     this.failures = new StepFailures(context.arena.series, scenario, name, NO_EVALUATION, isReserved);
+    this.evidence = Evidence.of(context.arena.series);
     this.watched = TargetWatch.of(context.arena.series).endpoint(name);
     this.#tags = tags.filter((tag) => !/^(?:protocol|status|expected_response)$/.test(tag.name));
   }
@@ -67,6 +71,7 @@ export class MeasuredCall {
   readonly #series: CallSeries;
   readonly #open: Set<MeasuredCall>;
   readonly #intendedMs: number;
+  readonly #actor: Actor | undefined;
   /** It is forgotten at the end, or a loop that goes on in a call's callback would keep all of its calls. */
   #outer = currentCall.getStore();
   #hasRequests = false;
@@ -76,7 +81,8 @@ export class MeasuredCall {
   #wait: Wait | null = null;
 
   /** The call is in `open` until it ends. `intendedMs` is NaN if it had no scheduled time. */
-  constructor(series: CallSeries, intendedMs: number, open: Set<MeasuredCall>) {
+  constructor(series: CallSeries, intendedMs: number, open: Set<MeasuredCall>, actor: Actor | undefined) {
+    this.#actor = actor;
     this.#series = series;
     this.#intendedMs = intendedMs;
     this.#open = open.add(this);
@@ -128,7 +134,7 @@ export class MeasuredCall {
     if (!this.#end()) return;
     const kind = classify(error);
     const reason = reasonOf(error);
-    this.#series.failures.unsent(this.#hasRequests ? "call" : kind, reason);
+    this.#series.failures.unsent(this.#hasRequests ? "call" : kind, reason, this.#actor, "", this.#startMs);
     // The agent's own limit is no failure of the target.
     if (kind === "generator") return this.#recordUnanswered();
     this.#record(reason, kind);
@@ -177,6 +183,9 @@ export class MeasuredCall {
     this.#wait?.end({ status: 0, error: kind, endMs }, isFailed);
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
+    const { evidence, name } = this.#series;
+    if (isTimed && !this.#hasRequests && endMs - startMs > evidence.slowFromMs)
+      evidence.addSlow(name, endMs - startMs, { atMs: startMs, status: 0, actor: this.#actor && { ...this.#actor } });
     observer?.onCall?.(this.#series.name, endMs - startMs, error);
   }
 }

@@ -1,6 +1,7 @@
 // An operation stands for all requests that share a driver, checks and tags. It records them, and caches the handles
 // (slots) of its metric series so that the hot path looks up nothing by name.
 
+import type { Actor } from "../../common/actor.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { endpointIn } from "../../metrics/series/endpoints.ts";
 import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
@@ -11,6 +12,7 @@ import { TargetWatch, type WatchedEndpoint } from "../recording/target-watch.ts"
 import type { SessionContext } from "./context.ts";
 import type { Evaluation } from "./evaluation.ts";
 import type { StepFailures } from "./failures.ts";
+import type { Instance } from "./instances.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { NamedSeries } from "./named-series.ts";
 import type { ObservedStep } from "./observer.ts";
@@ -72,6 +74,10 @@ export class Operation implements ObservedStep {
     ));
   }
 
+  servedBy(instance: Instance): void {
+    this.failures.servedBy(instance);
+  }
+
   /** Returns the value that a request adds to `http_req_duration`. */
   durationOf({ startMs, endMs }: Exchange): number {
     return endMs - startMs;
@@ -104,12 +110,12 @@ export class Operation implements ObservedStep {
   }
 
   /** Counts a request that was never sent as failed, along with all of its checks. */
-  recordUnsent(kind: ErrorKind, reason: string, nowMs: number): void {
+  recordUnsent(kind: ErrorKind, reason: string, nowMs: number, actor?: Actor): void {
     const { arena, intervalOf } = this.context;
     arena.series.request(this.#slotOf(0, true), 0, 0);
     arena.series.sampleRequest(this.#slotOf(0, true), null, true);
     arena.requestEnded(intervalOf(nowMs), true);
-    this.failures.unsent(kind, reason);
+    this.failures.unsent(kind, reason, actor);
     for (let i = 0; i < this.evaluation.checks.length; i++) arena.series.hit(this.#checkSlotOf(i), false);
   }
 
@@ -138,13 +144,13 @@ export class Operation implements ObservedStep {
     return false;
   }
 
-  recordRepeated({ bytesSent, bytesReceived }: Exchange): void {
-    this.recordUnanswered(bytesSent, bytesReceived);
-    this.failures.unsent("repeated", "the target closed a kept connection without a response");
+  recordRepeated(request: PreparedRequest, exchange: Exchange): void {
+    this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
+    this.failures.ofExchange("repeated", "the target closed a kept connection without a response", request, exchange);
   }
 
-  recordErrorEvent(request: PreparedRequest, reason: string): void {
-    this.failures.errorEvent(request, reason);
+  recordErrorEvent(request: PreparedRequest, reason: string, actor: Actor | undefined): void {
+    this.failures.ofConnection("error_event", reason, request, actor);
   }
 
   /** Records a check. A failed check is also listed as a failure, unless the request's own failure already covers it. */
@@ -152,6 +158,11 @@ export class Operation implements ObservedStep {
     this.context.arena.series.hit(this.#checkSlotOf(index), passed);
     if (passed || exchange.error !== null || this.evaluation.checks[index]!.isOfStatus) return;
     this.failures.check(index, request, exchange);
+  }
+
+  /** Lists a check of a script that has failed for this response, unless the request is listed as failed itself. */
+  explainFailedCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
+    if (!exchange.isFailed && exchange.error === null) this.failures.scriptCheck(name, request, exchange);
   }
 
   recordMissingCapture(index: number, request: PreparedRequest, exchange: Exchange, problem: string | null): void {

@@ -16,14 +16,23 @@ const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/;
 export function bodyTextOf(exchange: Exchange): string {
   const bytes = exchange.sample();
   if (bytes.length === 0) return "";
-  const text = decodedText(bytes.subarray(0, MAX_EXAMINED), exchange.header("content-type"));
-  return BINARY.test(text) ? "(binary data)" : text;
+  return textOf(bytes.subarray(0, MAX_EXAMINED), exchange.header("content-type")) ?? "(binary data)";
+}
+
+/** Returns null for binary data. */
+export function textOf(bytes: Buffer, contentType: string | null): string | null {
+  const text = decodedText(bytes, contentType);
+  return BINARY.test(text) ? null : text;
 }
 
 /** Masks a text, puts it on one line and cuts it to MAX_SAMPLE_BYTES. Masking comes first, so no secret is cut in two. */
 export function shown(text: string, request: PreparedRequest | null, mask?: RunMask): string {
   const line = maskCredentials(text.slice(0, MAX_EXAMINED), request, mask).replace(/\s+/g, " ").trim();
-  const bytes = Buffer.allocUnsafe(MAX_SAMPLE_BYTES);
+  return cutTo(line, MAX_SAMPLE_BYTES);
+}
+
+export function cutTo(text: string, maxBytes: number): string {
+  const bytes = Buffer.allocUnsafe(maxBytes);
   // `write` stops before a character that does not fit.
-  return bytes.toString("utf8", 0, bytes.write(line));
+  return bytes.toString("utf8", 0, bytes.write(text));
 }

@@ -1,6 +1,7 @@
 // A session is the only way for a VU to send. It checks the target and the agent's permission to send (the lease),
 // keeps the requests in flight, and records what happens.
 
+import type { Actor } from "../../common/actor.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../timing/clock.ts";
@@ -29,6 +30,8 @@ export class Session implements CallOwner {
   readonly context: SessionContext;
   readonly vu: number;
   readonly mark: number;
+  /** It is undefined outside an iteration, as in setup. */
+  actor: Actor | undefined = undefined;
   readonly #scenarioKey: string;
   #calls: SessionCall[] = [];
   #measured: Set<MeasuredCall> | null = null;
@@ -60,8 +63,9 @@ export class Session implements CallOwner {
   }
 
   /** Counts an iteration as started. Times are monotonic, and `intendedMs` is null in the closed model. */
-  begin(intendedMs: number | null, startMs: number): void {
+  begin(intendedMs: number | null, startMs: number, actor: Actor): void {
     const { arena, scenario, intervalOf } = this.context;
+    this.actor = actor;
     this.#startMs = startMs;
     this.#excludedMs = 0;
     this.#intendedMs = intendedMs ?? Number.NaN;
@@ -113,14 +117,14 @@ export class Session implements CallOwner {
     this.#isFirstRequest = false;
     this.#measured ??= new Set();
     if (this.#measured.size === 0) pulse();
-    return new MeasuredCall(series, intendedMs, this.#measured);
+    return new MeasuredCall(series, intendedMs, this.#measured, this.actor);
   }
 
   /** Counts a request that is not sent as failed, along with all of its checks. */
   refuse(operation: Operation, { kind, reason }: Unsendable, nowMs: number): void {
     const { observer } = this.context;
     this.#isFirstRequest = false;
-    operation.recordUnsent(kind, reason, nowMs);
+    operation.recordUnsent(kind, reason, nowMs, this.actor);
     if (observer === null) return;
     observer.onUnsent(operation, kind, reason);
     for (const { name } of operation.evaluation.checks) observer.onCheck(name, false, null);

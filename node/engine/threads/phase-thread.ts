@@ -11,6 +11,7 @@ import { afterCancellations } from "../javascript/cancellations.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { withSetupText } from "../resources.ts";
+import { Evidence } from "../session/evidence.ts";
 import { cleanerOf } from "./log.ts";
 import type { FromPhase, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
@@ -47,6 +48,7 @@ port.unref();
 post({ kind: "ready" });
 void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, error }) => {
   resources.flush();
+  Evidence.of(context.arena.series).flush();
   arena?.close();
   flushCompileCache();
   const credentials = credentialsOfSetup(unpacked(data) ?? "null").slice(0, MAX_CREDENTIALS);

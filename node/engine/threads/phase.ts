@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { PHASES } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import { withMaskedExamples } from "../../metrics/series/examples.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import { outsideScenarios, type Series } from "../../metrics/series/series.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
@@ -74,9 +75,10 @@ function timingsOf(plan: Plan, memory: ArenaMemory): readonly Series[] {
 }
 
 /** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */
-function masked(series: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
-  if (credentials.length === 0) return series;
+function masked(recorded: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
+  if (credentials.length === 0) return recorded;
   const known = new Credentials().addOfSetup(credentials);
+  const series = withMaskedExamples(recorded, known.mask);
   const shows = ({ tags }: Series): boolean => known.maskTags(tags).some(({ value }, i) => value !== tags[i]!.value);
   return series.filter(shows).reduce<readonly Series[]>(
     (all, one) => mergeSeries(all, [{ ...one, tags: known.maskTags(one.tags) }]),

@@ -40,6 +40,7 @@ import { TargetWatch } from "../recording/target-watch.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { NO_INPUTS } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
+import { Evidence } from "../session/evidence.ts";
 import { Gate } from "../session/gate.ts";
 import { Instances } from "../session/instances.ts";
 import { markOf } from "../session/pulse.ts";
@@ -87,6 +88,7 @@ export class RunLoad {
   #segments: readonly Segment[];
   readonly #deps: RunDeps;
   readonly #arena: Arena;
+  readonly #evidence: Evidence;
   /** The swarm time at which the load ends. A stop changes it. */
   #endAtMs: number;
   /** The ceiling on the duration allows no request from this swarm time on. */
@@ -152,6 +154,7 @@ export class RunLoad {
     resources.setupData = inputs.setupData;
     // A large result of setup is searched now, because doing so in an iteration would trip the watchdog.
     this.#arena.series.credentials = Credentials.of(resources);
+    this.#evidence = Evidence.of(this.#arena.series).ofLoad(start.plan, (monotonicMs) => clock.swarmOf(monotonicMs));
     this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0));
     this.#followCeilings(start);
     const { setupDataAtMs } = start;
@@ -381,6 +384,7 @@ export class RunLoad {
       const runMs = clock.nowMs() - this.startAtMs;
       delays.onPeriod(elapsedMs, pausedMs, runMs);
       target.look(clock.monotonicMs(), runMs);
+      this.#evidence.flush(clock.monotonicMs());
     });
   }
 
@@ -394,6 +398,7 @@ export class RunLoad {
     this.#stopWatchingPauses?.();
     for (const { inFlight } of this.#parts) inFlight.close();
     TargetWatch.of(this.#arena.series).close();
+    this.#evidence.flush();
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }

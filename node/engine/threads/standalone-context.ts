@@ -8,6 +8,7 @@ import { Credentials } from "../recording/credentials.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { RunResources } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
+import { Evidence } from "../session/evidence.ts";
 import { Gate } from "../session/gate.ts";
 import type { Observer } from "../session/observer.ts";
 import { Targets } from "../session/targets.ts";
@@ -29,6 +30,7 @@ export function standaloneContext(plan: Plan, options: StandaloneOptions): Sessi
   const { run, guard, memory, resources, scenario = 0, observer = null } = options;
   const arena = options.arena ?? new Arena(shapeOf(plan), memory);
   arena.series.credentials = Credentials.of(resources, plan);
+  Evidence.of(arena.series).keepsSamples = plan.samples !== false;
   const gate = new Gate(
     () => true,
     () => {},

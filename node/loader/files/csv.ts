@@ -1,6 +1,7 @@
 // Parses CSV files into data tables, in the dialects that people and spreadsheets write.
 
 import { PackedTable, TableWriter } from "../../engine/data/packed-table.ts";
+import { RowLines } from "../../plan/syntax/row-lines.ts";
 import type { DataTable } from "../../plan/types.ts";
 import { fieldNames, findHeader } from "./csv-header.ts";
 import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";
@@ -34,10 +35,12 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   scanner.next();
   const fields = fieldNames(scanner.spans.slice(0, shape.width).map((span) => scanner.valueOf(span)));
   const writer = new TableWriter();
+  const lines = new RowLines();
   let firstLine = 0;
   const lastLines: number[] = [];
   while (scanner.next()) {
     firstLine ||= scanner.line;
+    lines.add(scanner.line);
     lastLines[writer.rowCount % LAST_ROWS] = scanner.line;
     for (let i = 0; i < shape.width; i++) {
       const span = scanner.spans[i]!;
@@ -54,7 +57,15 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   for (let row = Math.max(0, rowCount - LAST_ROWS); row < rowCount; row++)
     if (isRowOfTotals(rows, row))
       return { ok: false, line: lastLines[row % LAST_ROWS]!, message: `is a row of totals, ${NO_DATA}` };
-  return { ok: true, fields, rowCount, bytes, isText: true, unitsLine: units === null ? undefined : firstLine };
+  return {
+    ok: true,
+    fields,
+    rowCount,
+    bytes,
+    lines: lines.lines,
+    isText: true,
+    unitsLine: units === null ? undefined : firstLine,
+  };
 }
 
 /** Finds the number of columns, and the rows whose number of cells differs from it. */

@@ -3,6 +3,7 @@
 
 import { TableWriter } from "../../engine/data/packed-table.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import { RowLines } from "../../plan/syntax/row-lines.ts";
 import { fieldNames } from "./csv-header.ts";
 import type { CsvError } from "./csv-scanner.ts";
 import type { ReadTable } from "./read-table.ts";
@@ -27,7 +28,8 @@ class JsonError extends Error {
 export function readJsonTable(text: string): ReadTable | CsvError {
   const writer = new TableWriter();
   const columns = new Set<string>();
-  let textCells = 0;
+  const lines = new RowLines();
+  let [textCells, line, lineEnd] = [0, 1, text.indexOf("\n")];
   try {
     for (const [from, to] of objectSpans(text)) {
       const row = parseObject(text.slice(from, to), from);
@@ -43,6 +45,8 @@ export function readJsonTable(text: string): ReadTable | CsvError {
         if (typeof value === "string") textCells++;
       }
       writer.endRow();
+      for (; lineEnd >= 0 && lineEnd < from; line++) lineEnd = text.indexOf("\n", lineEnd + 1);
+      lines.add(line);
     }
     if (columns.size === 0) throw new JsonError(0, `has no ${writer.rowCount === 0 ? "rows" : "fields"}; ${EXPECTED}`);
   } catch (error) {
@@ -51,7 +55,16 @@ export function readJsonTable(text: string): ReadTable | CsvError {
   }
   const { rowCount } = writer;
   const isText = textCells === rowCount * columns.size;
-  return { ok: true, fields: fieldNames([...columns]), rowCount, bytes: writer.finish(), isText };
+  // If rows share a line, as in minified JSON, the line would not tell them apart.
+  const areApart = lines.lines.every((step, i) => i % 3 !== 2 || step > 0);
+  return {
+    ok: true,
+    fields: fieldNames([...columns]),
+    rowCount,
+    bytes: writer.finish(),
+    lines: areApart ? lines.lines : [],
+    isText,
+  };
 }
 
 /** Rejects an export such as `{ "users": [...] }`, which would otherwise be read as a table of one row. */

@@ -11,6 +11,8 @@ export interface ReadTable {
   readonly bytes: Uint8Array;
   /** True if every cell is text. A JSON file may have other values, and rows that lack a field. */
   readonly isText: boolean;
+  /** The lines of the rows, as plan/syntax/row-lines.ts has them. */
+  readonly lines: readonly number[];
   /** The line of a first row that looks like the units of its columns. */
   readonly unitsLine?: number | undefined;
 }

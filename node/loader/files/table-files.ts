@@ -1,5 +1,6 @@
 // Reads the CSV and JSON files of a plan's data tables, and decides which tables are inlined in the plan.
 
+import { basename } from "node:path";
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
@@ -51,11 +52,14 @@ export function withTableFiles(
   for (;;) {
     const packed: Record<string, Uint8Array> = {};
     // Keep the tables in the plan's order, because the order decides how columns with the same name are renamed.
-    const entries = files.map(({ table: name }) => {
-      const { fields, rowCount, bytes } = tables.find(([each]) => each === name)![1];
+    const entries = files.map(({ table: name, path }) => {
+      const { fields, rowCount, bytes, lines } = tables.find(([each]) => each === name)![1];
       const file = `data:${name}`;
       if (!inlined.has(name)) packed[file] = bytes;
-      return [name, inlined.get(name) ?? { fields, rows: [], file, rowCount }] as const;
+      return [
+        name,
+        { ...(inlined.get(name) ?? { fields, rows: [], file, rowCount }), source: { file: basename(path), lines } },
+      ] as const;
     });
     const result = withTables(document, Object.fromEntries(entries));
     const largest = [...inlined.keys()].at(-1);

@@ -203,6 +203,7 @@ export const SOURCE = [...LOAD, ...URL_LOAD, ...REQUEST, ...INPUTS, ...SCRIPT_OP
 export type SourceValues = Partial<
   Values<{ options: readonly [...typeof SOURCE, typeof MIN_AGENTS, typeof QUEUE] }>
 > & {
+  readonly "no-samples"?: boolean;
   /** Asks for the zones of the agents that will run the test. It is absent if the command knows no swarm. */
   readonly swarmZones?: () => Promise<readonly string[]>;
 };

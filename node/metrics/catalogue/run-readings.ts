@@ -138,7 +138,7 @@ function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
   const gauges = new Map<string, { atMs: number; add(): void }>();
   for (const { metric, tags, value } of series) {
     if (value.type === "requests" || value.type === "failures" || metric === CHECKS) continue;
-    if (value.type === "traces" || metric.startsWith(INTERNAL_PREFIX)) continue;
+    if (value.type === "traces" || value.type === "slowest" || metric.startsWith(INTERNAL_PREFIX)) continue;
     const meter = customMeter(metric, value.type);
     const scenario = valueOf(tags, "scenario");
     const own = isFull ? tagLabels(tags, SCENARIO_TAG) : [];

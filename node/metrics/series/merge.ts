@@ -7,7 +7,9 @@ import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
 import { endpointKeyOf, isOfEndpoint, isOfUrl, MAX_URL_SERIES } from "./endpoints.ts";
 import { addExactly } from "./exact-sum.ts";
+import { earliest, slowest, withBoundedExamples } from "./examples.ts";
 import {
+  type Failures,
   type Gauge,
   MAX_REASONS,
   MAX_REASONS_PER_STEP,
@@ -20,6 +22,7 @@ import {
   type SeriesValue,
   type Trend,
 } from "./series.ts";
+import { mergeSpreads } from "./spread.ts";
 import { ROW_TAGS } from "./tag-values.ts";
 import { keptTraces } from "./traces.ts";
 
@@ -155,7 +158,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
     reasons++;
     return true;
   };
-  return withBoundedSamples(foldExcess(foldExcess(sorted, detailFits, rowKey), fits, foldedKey));
+  return withBoundedExamples(withBoundedSamples(foldExcess(foldExcess(sorted, detailFits, rowKey), fits, foldedKey)));
 }
 
 function foldExcess(
@@ -208,15 +211,27 @@ export function mergeValues(a: SeriesValue, other: SeriesValue): SeriesValue {
       return mergeTrends(a, other as typeof a);
     case "requests":
       return mergeRequests(a, other as typeof a);
-    case "failures": {
-      const b = other as typeof a;
-      const sample = b.sample === "" || (a.sample !== "" && a.sample < b.sample) ? a.sample : b.sample;
-      const traceId = [a.traceId, b.traceId].sort()[0];
-      return { type: "failures", count: a.count + b.count, sample, ...(traceId !== undefined && { traceId }) };
-    }
+    case "failures":
+      return mergeFailures(a, other as typeof a);
+    case "slowest":
+      return { type: "slowest", examples: slowest([...a.examples, ...(other as typeof a).examples]) };
     case "traces":
       return { type: "traces", requests: keptTraces([...a.requests, ...(other as typeof a).requests]) };
   }
+}
+
+function mergeFailures(a: Failures, b: Failures): Failures {
+  const traceId = [a.traceId, b.traceId].sort()[0];
+  const examples = a.examples && b.examples ? earliest([...a.examples, ...b.examples]) : (a.examples ?? b.examples);
+  const spread = a.spread && b.spread ? mergeSpreads(a.spread, b.spread) : (a.spread ?? b.spread);
+  return {
+    type: "failures",
+    count: a.count + b.count,
+    sample: b.sample === "" || (a.sample !== "" && a.sample < b.sample) ? a.sample : b.sample,
+    ...(traceId !== undefined && { traceId }),
+    ...(examples && { examples }),
+    ...(spread && { spread }),
+  };
 }
 
 /** Keeps the latest value of two gauges. If both were set at the same time, the greater value wins. */

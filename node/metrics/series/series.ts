@@ -3,6 +3,8 @@
 
 import type { SketchData } from "../sketch.ts";
 import type { ExactSum } from "./exact-sum.ts";
+import type { Example } from "./examples.ts";
+import type { Spread } from "./spread.ts";
 import type { TracedRequest } from "./traces.ts";
 
 export interface Tag {
@@ -103,6 +105,15 @@ export interface Failures {
   readonly sample: string;
   /** The trace id of one sampled request that failed in this way. A merge keeps the id that sorts first. */
   readonly traceId?: string;
+  /** The earliest of these failures. In a report that has only changes, absent examples are unchanged. */
+  readonly examples?: readonly Example[];
+  readonly spread?: Spread;
+}
+
+/** This holds the slowest requests, the slowest first. Its metric is `SLOWEST`. */
+export interface Slowest {
+  readonly type: "slowest";
+  readonly examples: readonly Example[];
 }
 
 /** This holds the requests that `keptTraces` keeps, the slowest first. Its metric is `TRACES`. */
@@ -111,7 +122,7 @@ export interface Traces {
   readonly requests: readonly TracedRequest[];
 }
 
-export type SeriesValue = Counter | Gauge | Rate | Trend | Requests | Failures | Traces;
+export type SeriesValue = Counter | Gauge | Rate | Trend | Requests | Failures | Traces | Slowest;
 export type SeriesType = SeriesValue["type"];
 
 export interface Series extends SeriesKey {
@@ -154,6 +165,7 @@ export const INTERNAL_PREFIX = "loadswarm.";
 export const outsideScenarios = (timing: string): string => `${INTERNAL_PREFIX}http_req_${timing}.outside_scenarios`;
 
 export const TRACES = "loadswarm.traces";
+export const SLOWEST = "loadswarm.slowest";
 
 /** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
 export const SCRAPES = "loadswarm.scrapes";
@@ -230,6 +242,8 @@ export const PAUSE_SAMPLE_MS = 47;
 export const BY_INSTANCE = metricsBy("instance");
 /** These hold the same for each agent. The durations have the buckets of requests, and not those of a trend. */
 export const BY_AGENT = metricsBy("agent");
+/** This counter has the tags of `BY_INSTANCE`. It counts the responses that only a check or a capture has failed. */
+export const FAILED_CHECKS_BY_INSTANCE = "loadswarm.instance.failed_checks";
 /** This counter has the tags of `BY_INSTANCE`. It exists for each address to which a connection has failed. */
 export const UNREACHED = "loadswarm.unreached";
 

@@ -27,6 +27,7 @@ const MEASUREMENTS: ReadonlySet<string> = new Set([
   names.QUEUED,
   names.STREAMS_WITHOUT_ANSWER,
   names.TRACES,
+  names.FAILED_CHECKS_BY_INSTANCE,
   ...Object.values(names.BY_INSTANCE),
   ...Object.values(ARTILLERY_SERIES),
   ...["iterations", "iteration_duration"].map((name) => INTERNAL_PREFIX + name),

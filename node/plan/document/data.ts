@@ -4,6 +4,7 @@ import { LIMITS } from "../defaults.ts";
 import { readIdentifier } from "../schema/expect.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { bad, good, shown } from "../syntax/read-result.ts";
+import { MAX_RUNS } from "../syntax/row-lines.ts";
 import {
   type Schema,
   choice,
@@ -26,6 +27,18 @@ const ORDER = optional(
   ),
 );
 
+const SOURCE = optional(
+  struct("Where the rows have come from. `loadswarm publish` writes it, so that a failure can name its line.", {
+    file: path("The name of the file."),
+    lines: list(
+      "The line of each row, in runs.",
+      integer("A row, a line or a step.", 0, Number.MAX_SAFE_INTEGER),
+      0,
+      3 * MAX_RUNS,
+    ),
+  }),
+);
+
 function path(description: string): Schema {
   return leaf(readText(1_000), { type: "string", minLength: 1 }, description);
 }
@@ -43,6 +56,7 @@ const PUBLISHED = struct("A large table as `loadswarm publish` writes it into th
   fields: list("The names of the columns, which become template variables.", FIELD, 1, LIMITS.fileFields),
   rowCount: integer("The number of rows.", 1, Number.MAX_SAFE_INTEGER),
   order: ORDER,
+  source: SOURCE,
 });
 const INLINE = struct("A table whose rows are written in the plan.", {
   fields: list("The names of the columns, which become template variables.", FIELD, 1, LIMITS.fields),
@@ -57,6 +71,7 @@ const INLINE = struct("A table whose rows are written in the plan.", {
     "The rows. Each row is a list with one value for each field.",
   ),
   order: ORDER,
+  source: SOURCE,
 });
 
 /** The schema for a table whose keys match no kind of table. Its error lists all the kinds. */

@@ -218,6 +218,7 @@ export const KEYS = {
       "The response header that names the target's instance in the results, such as `x-pod`. Default: its address.",
     ),
   ),
+  samples: optional(flag("With false, no headers and nothing of a body are recorded for failed or slow requests.")),
   warmUp: optional(
     duration("What starts within this time is sent and charted, but left out of thresholds, tables and comparisons."),
   ),
@@ -256,6 +257,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   hosts,
   maxConnectionAge,
   backendHeader: KEYS.backendHeader,
+  samples: KEYS.samples,
   warmUp: KEYS.warmUp,
   renewEvery: KEYS.renewEvery,
   trace,

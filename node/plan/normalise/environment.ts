@@ -42,6 +42,7 @@ const OF_PLAN = [
   "hosts",
   "maxConnectionAge",
   "backendHeader",
+  "samples",
   "warmUp",
   "renewEvery",
   "observe",

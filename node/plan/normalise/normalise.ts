@@ -113,6 +113,7 @@ export function normalise(
     ...(isValid(["maxConnectionAge"]) && httpKeysOf(document)),
     ...timesOf(document, scenarios, isValid),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
+    ...(document["samples"] === false && { samples: false }),
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
     data,

@@ -20,6 +20,7 @@ export interface TableDocument {
   readonly rows?: readonly unknown[];
   readonly rowCount?: number;
   readonly file?: string;
+  readonly source?: DataTable["source"];
 }
 
 /** The placeholder for a table whose CSV file has not been read yet. */
@@ -28,9 +29,14 @@ export const UNREAD: DataTable = { fields: [], rows: [] };
 /** Reads one table and adds a problem for each row that does not match its fields. */
 export function readTable(table: TableDocument, path: Path, problems: Problem[]): DataTable {
   const { fields = [], file, rowCount } = table;
-  const order = table.order === undefined || table.order === "sequence" ? {} : { order: table.order };
+  const optional = {
+    ...(table.order !== undefined && table.order !== "sequence" && { order: table.order }),
+    ...(table.source && { source: table.source }),
+  };
   if (table.rows === undefined)
-    return file === undefined ? { ...UNREAD, ...order } : { fields, rows: [], ...order, file, rowCount: rowCount! };
+    return file === undefined
+      ? { ...UNREAD, ...optional }
+      : { fields, rows: [], ...optional, file, rowCount: rowCount! };
   if (table.rows.length === 0) problems.push({ path: [...path, "rows"], message: "must have at least one row" });
   const rows: string[][] = [];
   for (const [i, row] of table.rows.entries()) {
@@ -38,7 +44,7 @@ export function readTable(table: TableDocument, path: Path, problems: Problem[])
     if (message === null) rows.push((row as unknown[]).map(String));
     else problems.push({ path: [...path, "rows", i], message });
   }
-  return { fields, rows, ...order };
+  return { fields, rows, ...optional };
 }
 
 function rowError(row: unknown, fields: number): string | null {
@@ -131,8 +137,8 @@ export function withTables(document: string, tables: Readonly<Record<string, Dat
       );
     const { order } = data[name] as TableDocument;
     const { file, rowCount, rows } = table;
-    const source = file === undefined ? withinFieldLimit({ fields, rows }, used) : { fields, file, rowCount };
-    data[name] = { ...source, order };
+    const content = file === undefined ? withinFieldLimit({ fields, rows }, used) : { fields, file, rowCount };
+    data[name] = { ...content, order, source: table.source };
   }
   return JSON.stringify({ ...plan, data });
 }

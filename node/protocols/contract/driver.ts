@@ -1,5 +1,6 @@
 // The interface that every protocol driver implements: it takes a prepared request and calls back once.
 
+import type { Actor } from "../../common/actor.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Network } from "../../net/network.ts";
 import type { Peer } from "../../net/socket.ts";
@@ -84,12 +85,10 @@ export interface PreparedRequest {
   readonly borrowsBody?: boolean;
   /** If true, the response body may be read much later, and the driver may move it to `Exchange.bodyText`. */
   readonly compactsBody?: boolean;
-  /** If false, the driver need keep the response headers only if they set a cookie, or if the status is 300 or above. */
-  readonly keepHeaders?: boolean;
   /** The same object for all requests of one step. Drivers use it as the key for caching per-step data. */
   readonly step?: object;
   readonly http?: HttpOptions;
-  readonly cookies?: Cookies;
+  readonly cookies?: Cookies | undefined;
   /** Signs this request and the redirects that follow it, until a redirect leads to another origin. */
   readonly signer?: Signer | undefined;
   /** The run's `tls`, `proxy` and `hosts` settings, if it has any. */
@@ -125,6 +124,17 @@ export interface Setup {
   readonly addedMs?: number | undefined;
 }
 
+/** An instance of the target, as engine/session/instances.ts knows it. */
+export interface ServingInstance {
+  readonly name: string;
+  /** It is unique among the instances of a scenario in a load thread. */
+  readonly index: number;
+  readonly isNamedByHeader: boolean;
+  /** True if the thread has also reached another instance of the same origin. */
+  readonly hasSiblings: boolean;
+  recordFailedCheck(exchange: Exchange): void;
+}
+
 /**
  * The outcome of a request. Times are monotonic milliseconds (clock.ts). A request first sets up its connection, then
  * sends until `writtenMs`, waits until `firstByteMs` and receives until `endMs`.
@@ -132,6 +142,14 @@ export interface Setup {
 export interface Exchange {
   /** The trace id, if the request is traced. The caller sets it, so that a check that fails later can name the trace. */
   traceId?: string | undefined;
+  /** The caller also sets who has sent the request, and which instance of the target has served it. */
+  actor?: Actor | undefined;
+  instance?: ServingInstance | undefined;
+  /** The caller sets these when it has counted the request as failed, and one of its checks as its instance's. */
+  isFailed?: boolean;
+  hasFailedCheck?: boolean;
+  /** The request as it was sent, with its cookies and its signature. After redirects, it is the last one. */
+  readonly request?: PreparedRequest | undefined;
   /** The response status, or 0 if there was no response. */
   readonly status: number;
   /** The kind of error, or null if a complete response arrived, whatever its status. */
@@ -148,9 +166,9 @@ export interface Exchange {
    * above. For a gRPC error it returns the whole status message. Otherwise the result is empty.
    */
   sample(): Buffer;
-  /** Returns the names and values of all response headers, alternating, if the request set `keepHeaders`. */
+  /** Returns the names and values of all response headers, alternating. */
   headers?(): readonly string[];
-  /** Returns the first line of the response if the request set `keepHeaders`. For HTTP/2 it is like `HTTP/2.0 200`. */
+  /** Returns the first line of the response. For HTTP/2 it is like `HTTP/2.0 200`. */
   statusLine?(): string;
   /** The other end of the connection. It is set once an HTTP request has been written. */
   readonly peer?: Peer | null | undefined;

@@ -44,7 +44,7 @@ export function framed(plain: Uint8Array, compression?: CallSettings["compressio
 
 /** Returns the HTTP request of a unary call. Fields are copied one by one because object spread is slower. */
 export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
-  const { method, origin, path, headers, traceparent, timeoutMs, keepHeaders, step, http, network } = request;
+  const { method, origin, path, headers, traceparent, timeoutMs, step, http, network } = request;
   return {
     method,
     origin,
@@ -54,7 +54,6 @@ export function unaryOf(request: PreparedRequest, body: Body): PreparedRequest {
     body,
     timeoutMs,
     keepBody: true,
-    keepHeaders,
     step,
     http,
     network,

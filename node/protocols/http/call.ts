@@ -33,6 +33,9 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   endDoubt: EndDoubt | undefined = undefined;
   bytesSent = 0;
   traceId: string | undefined = undefined;
+  actor: Exchange["actor"] = undefined;
+  instance: Exchange["instance"] = undefined;
+  isFailed = false;
   bytesReceived = 0;
   bodyBytes = 0;
   bodyText: string | null = null;

@@ -82,6 +82,10 @@ export abstract class LastExchange implements Exchange {
     return this.last?.body ?? NO_BODY;
   }
 
+  get request(): Exchange["request"] {
+    return this.last?.request;
+  }
+
   get peer(): Peer | null {
     return this.last?.peer ?? null;
   }

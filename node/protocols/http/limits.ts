@@ -17,10 +17,10 @@ export const READ_BYTES = 64 * 1024;
 export const FIRST_BODY_BYTES = 1024;
 
 /**
- * This much of an error response is kept for the failure report. A lower value might not be enough to decompress the
- * start of the body. A higher value would take more memory for each failing request in flight.
+ * This much of an error response is kept for the failure report. It is more than a report shows, so that a
+ * credential at the end of that part can be recognised. A higher value would take more memory for each failing request in flight.
  */
-export const SAMPLE_BYTES = 4096;
+export const SAMPLE_BYTES = 6144;
 
 /** A cookie jar holds at most this many cookies and then evicts the oldest. Browsers keep 180 per site. */
 export const MAX_COOKIES = 180;

@@ -28,7 +28,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   constructor(driver: Driver, request: PreparedRequest, sink: Sink) {
     super(sink);
     this.#driver = driver;
-    this.#request = { ...request, keepHeaders: true };
+    this.#request = request;
     this.#send();
   }
 

@@ -66,10 +66,7 @@ class Stream extends LastExchange implements Call, Sink {
     if (durationMs !== null) this.#timer = setTimeout(() => this.#onDuration(), durationMs);
     const timeoutMs = request.timeoutMs + (durationMs ?? 0);
     const mayCloseSilently = (): boolean => this.#tokens.isOfModel;
-    this.#call = http.send(
-      { ...request, timeoutMs, keepHeaders: true, onBody: this.#read.bind(this), mayCloseSilently },
-      this,
-    );
+    this.#call = http.send({ ...request, timeoutMs, onBody: this.#read.bind(this), mayCloseSilently }, this);
   }
 
   get hasHeaders(): boolean {

@@ -51,7 +51,7 @@ export class Handshake implements ResponseSink {
   constructor(request: PreparedRequest, offer: Offer) {
     this.#request = { ...request, origin: httpOriginOf(request.origin) };
     this.#offer = offer;
-    this.#parser.begin(this, "GET", true);
+    this.#parser.begin(this, "GET");
   }
 
   get isAccepted(): boolean {

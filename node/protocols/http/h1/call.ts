@@ -41,10 +41,6 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return IDEMPOTENT.has(this.request.method);
   }
 
-  get keepsHead(): boolean {
-    return this.request.keepHeaders !== false;
-  }
-
   override values(name: string): readonly string[] {
     // Every response is asked for its cookies, and most have none.
     if (name === "set-cookie" && !this.#setsCookies) return NO_VALUES;

@@ -271,7 +271,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.#isReadingResponse = true;
     call.beginResponse(nowMs, doubtMs());
     this.idle.onResponse(Math.max(0, nowMs - call.writtenMs));
-    this.#parser.begin(call, call.request.method, call.keepsHead);
+    this.#parser.begin(call, call.request.method);
   }
 
   /** Finishes a response. The connection is released before `call.succeed`, so that the next request can reuse it. */

@@ -22,7 +22,6 @@ const END = 5;
 const STOPPED = 6;
 
 const SWITCHING_PROTOCOLS = 101;
-const FIRST_REDIRECT = 300;
 
 export class ResponseParser {
   /** The reason why the response is malformed, if it is. The connection then cannot be reused. */
@@ -43,7 +42,6 @@ export class ResponseParser {
   readonly #onData = (bytes: Buffer, from: number, to: number): boolean => this.#emitBody(bytes, from, to);
   #sink: ResponseSink | null = null;
   #phase = END;
-  #keepsHead = false;
   #isHeadRequest = false;
   #remaining = 0;
 
@@ -75,10 +73,9 @@ export class ResponseParser {
   }
 
   /** Prepares for the response to a request with this method. */
-  begin(sink: ResponseSink, method: string, keepsHead: boolean): void {
+  begin(sink: ResponseSink, method: string): void {
     this.#sink = sink;
     this.#isHeadRequest = method === "HEAD";
-    this.#keepsHead = keepsHead;
     this.#phase = HEAD;
     this.parseError = null;
     this.persists = false;
@@ -139,13 +136,9 @@ export class ResponseParser {
     const cache = this.#cache;
     const { hitParity } = cache;
     const end = this.#head.parse(bytes, from, to);
-    // A report shows the location of a redirect, and decodes the body of an error by `content-encoding`. If a head comes in
-    // parts, a later one may set a cookie.
-    const { status, setsCookies, isDone } = this.#head;
-    const isKept = this.#keepsHead || status >= FIRST_REDIRECT || setsCookies || !isDone || this.head !== "";
     const isCached = cache.hitParity !== hitParity;
-    if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
-    this.sharedHead = isKept && isCached ? cache.sharedHead : null;
+    this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);
+    this.sharedHead = isCached ? cache.sharedHead : null;
     if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;

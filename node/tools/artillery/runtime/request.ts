@@ -123,7 +123,6 @@ export function prepared(
     body,
     timeoutMs,
     keepBody: true,
-    keepHeaders: true,
     http,
     network,
   };

@@ -75,7 +75,17 @@ export class ArtilleryRunner implements Runner {
     // The variables are compared ever more seldom, before and after the users 1, 2, 4, 8 and so on.
     const isCompared = Number.isInteger(Math.log2(++this.#users));
     if (isCompared) this.#compareOwnState();
-    return new User(scope, session, context, this.#flows[branch]!, isCompared ? this.#namingOwnState(onEnd) : onEnd);
+    const user = new User(
+      scope,
+      session,
+      context,
+      this.#flows[branch]!,
+      isCompared ? this.#namingOwnState(onEnd) : onEnd,
+    );
+    // Each of Artillery's users is one iteration.
+    user.actor.vu = vu;
+    user.actor.iteration = k;
+    return user;
   }
 
   #compareOwnState(): void {

@@ -1,6 +1,7 @@
 // One Artillery virtual user, which loadswarm runs as one iteration. It sends requests, calls the processor's
 // functions, and reports its end exactly once.
 
+import { Actor } from "../../../common/actor.ts";
 import { type Connections, INTERRUPTED, owners, type RequestSender } from "../../../engine/javascript/owners.ts";
 import type { CallSeries } from "../../../engine/session/measured-call.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
@@ -57,6 +58,7 @@ export class User implements Iteration, Owner, RequestSender {
   onEnded: OnEnded | null = null;
   isRefused = false;
   readonly vu: number;
+  readonly actor = new Actor();
   readonly scope: Scope;
   readonly session: Session;
   /** The `context` argument that the processor's functions receive. */
@@ -136,7 +138,7 @@ export class User implements Iteration, Owner, RequestSender {
   begin(intendedMs: number | null, startMs: number): void {
     this.scope.test.processor.packages?.activate(this.scope, () => senderWithoutUser(this.scope));
     this.#startMs = startMs;
-    this.session.begin(intendedMs, startMs);
+    this.session.begin(intendedMs, startMs, this.actor);
     void owners.run(this, () => this.#run());
   }
 
@@ -338,7 +340,9 @@ export class User implements Iteration, Owner, RequestSender {
       const { source, code, reason, stack } = failure;
       session.abortCalls();
       scope.metrics.count(`errors.${code}`);
-      scope.failuresOf(source).unsent(stack === null ? "iteration_failed" : "exception", reason, stack ?? "");
+      scope
+        .failuresOf(source)
+        .unsent(stack === null ? "iteration_failed" : "exception", reason, this.actor, stack ?? "");
       if (stack === null) scope.context.observer?.onFailed?.(source, reason);
       else scope.logOnce(stack, "error");
     }

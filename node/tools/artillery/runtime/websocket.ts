@@ -98,8 +98,8 @@ class Handshake extends Operation {
   }
 
   /** Lists a connection that the agent gave up. As in Artillery, one that the server drops is no failure by itself. */
-  recordLoss({ kind, reason }: ErrorDetail): void {
-    if (kind === "generator" || kind === "timeout") this.failures.unsent(kind, reason);
+  recordLoss({ kind, reason }: ErrorDetail, { actor }: User): void {
+    if (kind === "generator" || kind === "timeout") this.failures.unsent(kind, reason, actor);
   }
 
   override recordUnanswered(bytesSent: number, bytesReceived: number): void {
@@ -216,7 +216,7 @@ class Link implements Adopter, Waiter {
   }
 
   onClosed({ code, reason, error }: Closure): void {
-    if (error !== null) this.#handshake.recordLoss(error);
+    if (error !== null) this.#handshake.recordLoss(error, this.#user);
     this.#emit("close", [code, Buffer.from(reason)], { code, reason });
   }
 

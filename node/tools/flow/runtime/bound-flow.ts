@@ -1,5 +1,6 @@
 // Connects a scenario's compiled steps to one thread's protocol drivers and metrics, and records iterations and groups.
 
+import type { Actor } from "../../../common/actor.ts";
 import type { Phase } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
@@ -65,11 +66,11 @@ export class BoundFlow {
   }
 
   /** Records why an iteration failed. Setup and teardown are skipped, as they report failures in their result. */
-  recordFailure({ kind, step, reason }: Failure): void {
+  recordFailure({ kind, step, reason }: Failure, actor: Actor): void {
     if (this.options.phase !== undefined) return;
     const create = (): StepFailures =>
       new StepFailures(this.#context.arena.series, this.#scenario, step, NO_EVALUATION);
-    this.#failures.getOrInsertComputed(step, create).unsent(kind, reason);
+    this.#failures.getOrInsertComputed(step, create).unsent(kind, reason, actor);
     this.#context.observer?.onFailed?.(step, reason);
   }
 

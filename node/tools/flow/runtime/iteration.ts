@@ -1,5 +1,6 @@
 // Runs a scenario's steps once. An iteration holds the variables that templates read, and tracks how it has ended.
 
+import { Actor, type RowSource } from "../../../common/actor.ts";
 import type { Table } from "../../../engine/data/tables.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
@@ -21,6 +22,8 @@ export interface VuState {
   retryAtMs: number;
   /** What `slots` began with, or got from the latest renewal of the setup. */
   initialSlots: readonly unknown[];
+  /** The rows that `vuSetup` has read. A login with one of them affects every later request. */
+  rows?: Actor["rows"];
   /** The VU's cookie jar, used only if the scenario has `vuSetup`. Otherwise each iteration has its own jar. */
   jar: Cookies | undefined;
 }
@@ -50,6 +53,7 @@ export class FlowIteration implements Iteration, Shared {
   readonly vu: number;
   readonly slots: unknown[];
   readonly session: Session;
+  readonly #actor: Actor;
   readonly #flow: BoundFlow;
   readonly #state: VuState;
   readonly #onEnd: OnEnded;
@@ -63,6 +67,7 @@ export class FlowIteration implements Iteration, Shared {
     this.slots = state.slots;
     this.session = state.session;
     this.jar = state.jar;
+    this.#actor = new Actor(this.vu, k, state.rows);
     this.#flow = flow;
     this.#state = state;
     this.#onEnd = onEnd;
@@ -92,7 +97,7 @@ export class FlowIteration implements Iteration, Shared {
   }
 
   begin(intendedMs: number | null, startMs: number): void {
-    this.session.begin(intendedMs, startMs);
+    this.session.begin(intendedMs, startMs, this.#actor);
     const { isReady, retryAtMs } = this.#state;
     if (!isReady && this.#flow.setupAttempts?.take(startMs) === false) this.#stop(NOT_TRIED);
     else if (startMs < retryAtMs) return this.#strand.pause(retryAtMs - startMs);
@@ -111,6 +116,10 @@ export class FlowIteration implements Iteration, Shared {
     return row;
   }
 
+  useRow(source: RowSource, row: number): void {
+    this.#actor.use(source, row);
+  }
+
   /** Stores a captured value. A failed capture (null) does not erase a value that setup or `vuSetup` has stored. */
   store(slot: number, value: unknown): void {
     const { lastingCount, options } = this.#flow;
@@ -120,6 +129,7 @@ export class FlowIteration implements Iteration, Shared {
 
   markReady(): void {
     this.#state.isReady = true;
+    this.#state.rows = this.#actor.rows;
     this.#flow.setupAttempts?.pass();
   }
 
@@ -142,7 +152,7 @@ export class FlowIteration implements Iteration, Shared {
   }
 
   onJoined(endMs: number): void {
-    if (this.failure !== null) this.#flow.recordFailure(this.failure);
+    if (this.failure !== null) this.#flow.recordFailure(this.failure, this.#actor);
     if (!this.#state.isReady && this.failure !== NOT_TRIED && this.failure?.kind !== "data_exhausted") {
       this.#state.retryAtMs = endMs + delayMsAfter(++this.#state.setupFailures);
       this.#flow.setupAttempts?.fail();

@@ -138,7 +138,6 @@ export class CompiledRequest {
       timeoutMs: this.step.timeoutMs,
       keepBody: this.evaluation.needsBody,
       borrowsBody: this.#isHttp,
-      keepHeaders: this.evaluation.needsHeaders,
       step: this,
       http: settings.http,
       cookies: cookies && this.#hasOwnCookies ? besideOwn(cookies, headers) : cookies,

@@ -1,5 +1,6 @@
 // Runs the iterations of a scenario that is a list of steps, and holds each VU's state between iterations.
 
+import { NO_ROWS } from "../../../common/actor.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { Session } from "../../../engine/session/session.ts";
@@ -80,6 +81,7 @@ export class FlowRunner implements Runner {
       setupFailures: 0,
       retryAtMs: 0,
       jar: undefined,
+      rows: NO_ROWS,
     };
     if (vu >= INDEXED_VUS) this.#states.set(vu, state);
     else {

@@ -113,7 +113,19 @@ function setLateLimit(document: Record<string, unknown>, limitMs: number): boole
 }
 
 const { name, start, onMinority, zones, observe, files, thresholds, backendHeader, $schema } = KEYS;
-const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, backendHeader, $schema };
+const keys = {
+  name,
+  start,
+  onMinority,
+  zones,
+  jmeter: JMETER,
+  observe,
+  files,
+  thresholds,
+  backendHeader,
+  samples: KEYS.samples,
+  $schema,
+};
 
 export const format: Format = {
   schema: struct("A plan that runs a JMeter plan.", { ...keys, warmUp: KEYS.warmUp }),

@@ -1,6 +1,7 @@
 // One iteration of a script: it runs the VU's init code if the VU is new, calls the scenario's function, and counts the
 // outcome.
 
+import { Actor } from "../../../common/actor.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
@@ -68,7 +69,7 @@ export class ScriptIteration implements Iteration, Listener {
   begin(intendedMs: number | null, startMs: number): void {
     const seat = this.#seat;
     this.#startMs = startMs;
-    seat.session.begin(intendedMs, startMs);
+    seat.session.begin(intendedMs, startMs, new Actor());
     seat.scope.script.counts.vusActive++;
     seat.iteration = this;
     // An iteration can start late, after its scenario has stopped and another scenario has taken over the VU.
@@ -106,7 +107,7 @@ export class ScriptIteration implements Iteration, Listener {
     } else {
       if (outcome.kind === "threw") {
         session.abortCalls("exception");
-        scope.recordException(outcome.text);
+        scope.recordException(outcome.text, session.actor);
       }
       // As in k6, an iteration that threw still counts as completed.
       this.#complete(endMs);
@@ -140,6 +141,9 @@ export class ScriptIteration implements Iteration, Listener {
     const round = roundSize > 0 ? Math.floor(this.#k / roundSize) : undefined;
     vu.iterationInScenario = inScenario.take(round);
     vu.globals.__ITER = vu.iteration = inTest.take(seat.isFirstScenario ? round : undefined);
+    const actor = seat.session.actor!;
+    actor.vu = vu.id;
+    actor.iteration = vu.iteration;
     if (isFirst) {
       noteFirst(vu, FIRST_ITER, inTest.first);
       noteFirst(vu, FIRST_IN_SCENARIO, inScenario.first);

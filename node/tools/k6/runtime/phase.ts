@@ -1,5 +1,6 @@
 // Runs the functions of a script that are not called by scenarios: `setup`, `renew`, `teardown` and `handleSummary`.
 
+import { Actor } from "../../../common/actor.ts";
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
 import { Credentials } from "../../../engine/recording/credentials.ts";
 import { withMarkedSecrets } from "../../../engine/recording/setup-marks.ts";
@@ -88,7 +89,7 @@ async function callOnce(
   vu.activate(scope, new Session(scope.context, 0));
   // Begin a dummy iteration, because the session can report a refused request only during one. It is never counted.
   const startMs = monotonicMs();
-  vu.session?.begin(null, startMs);
+  vu.session?.begin(null, startMs, new Actor());
   const outcome = await outcomeOf((listener) => vu.run(name, argument, GROUPS[name] ?? "", listener));
   onReturn?.(monotonicMs() - startMs);
   vu.session?.abortCalls();

@@ -11,7 +11,7 @@ import type { Loaded } from "../../../loader/load.ts";
 import { blamingFlags } from "../../../loader/options/checks.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
-import { overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
+import { overrideSamples, overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
 import { overrideThresholds } from "../../../loader/threshold-flags.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import type { Options } from "../loader/options.ts";
@@ -30,6 +30,7 @@ export function loadedOf(
   const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
   overrideWarmUp(document, values);
   overrideStart(document, values);
+  overrideSamples(document, values);
   const cwd = process.cwd();
   const loaded = planOf(inspection, {
     document,

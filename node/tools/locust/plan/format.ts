@@ -11,7 +11,12 @@ const { name, target, start, onMinority, zones, observe, files, thresholds, env,
 const keys = { name, target, start, onMinority, zones, locust: LOCUST, observe, files, thresholds, env, $schema };
 
 export const format: Format = {
-  schema: struct("A plan that runs a locustfile.", { ...keys, backendHeader, warmUp: KEYS.warmUp }),
+  schema: struct("A plan that runs a locustfile.", {
+    ...keys,
+    backendHeader,
+    samples: KEYS.samples,
+    warmUp: KEYS.warmUp,
+  }),
   target: "optional",
   own: {
     key: "locust",

@@ -54,7 +54,6 @@ export class StepEvaluation implements Evaluation {
   readonly checks: readonly CheckLabel[];
   readonly captures: readonly string[];
   readonly needsBody: boolean;
-  readonly needsHeaders: boolean;
   readonly watchesOutcome: boolean;
   readonly notesCookies: boolean;
   readonly isExpected: (exchange: Exchange) => boolean;
@@ -75,7 +74,6 @@ export class StepEvaluation implements Evaluation {
     this.needsBody = sources.some(
       (source) => !("header" in source) && source.kind !== "status" && source.kind !== "cookie",
     );
-    this.needsHeaders = sources.some(({ kind }) => kind !== "status");
     this.watchesOutcome = failOn.length > 0;
     this.isExpected =
       statuses.length === 0 ? usual.isExpected : (exchange) => statuses.every((matches) => matches(exchange));

@@ -2,7 +2,9 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
+import type { RowSource } from "../../../../common/actor.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { rowSourceOf } from "../../../../engine/data/row-source.ts";
 import type { Table } from "../../../../engine/data/tables.ts";
 import { NO_INPUTS, type RunInputs } from "../../../../engine/resources.ts";
 import { connectsWith, logsInWith, repeatsClientIds } from "../../../../plan/schedule/identities.ts";
@@ -28,10 +30,12 @@ export interface Variables {
   readonly slots: unknown[];
   /** Returns the iteration's row of a table, or -1 if a unique table has none left. */
   rowOf(table: Table, name: string): number;
+  /** Notes a row that is read, for the examples of failures. */
+  useRow(source: RowSource, row: number): void;
 }
 
 /** Dummy variables for evaluating a constant template. */
-export const NO_VARIABLES: Variables = { k: 0, row: 0, vu: 0, run: "", slots: [], rowOf: () => -1 };
+export const NO_VARIABLES: Variables = { k: 0, row: 0, vu: 0, run: "", slots: [], rowOf: () => -1, useRow() {} };
 
 /** Reads a variable or evaluates an expression. Returns undefined if there is no value. */
 export type Reader = (variables: Variables) => unknown;
@@ -58,6 +62,7 @@ export class Scope {
   readonly #named = new Map<string, number>();
   /** Maps each table's name to the slot that holds the iteration's row number in that table. */
   readonly #rows = new Map<string, number>();
+  readonly #sources = new Map<string, RowSource>();
   #tables: Readonly<Record<string, Table>> | null = null;
   #slotCount = 0;
 
@@ -139,8 +144,14 @@ export class Scope {
     const keepsRow = logsInWith(this.#scenario, data) || connectsWith(this.#plan, this.#scenario, data);
     const ownRow = keepsRow ? this.#uniqueVu() : null;
     // By default the iteration's number selects the row, so that all agents together read the table in order.
+    const isPerVu = order === "per-vu" || ownRow !== null;
+    const source = this.#sources.getOrInsertComputed(name, () => rowSourceOf(name, data, this.#scenario, isPerVu));
     if (order === undefined && file === undefined && ownRow === null)
-      return ({ row }) => rows[row % rows.length]![column];
+      return (variables) => {
+        const row = variables.row % rows.length;
+        variables.useRow(source, row);
+        return rows[row]![column];
+      };
     const { openTables } =
       require("../../../../engine/data/tables.ts") as typeof import("../../../../engine/data/tables.ts");
     const table = (this.#tables ??= openTables(this.#plan, this.#inputs.files))[name]!;
@@ -148,6 +159,7 @@ export class Scope {
     return (variables) => {
       const row = (variables.slots[slot] ??=
         ownRow === null ? variables.rowOf(table, name) : ownRow(variables) % table.rowCount) as number;
+      if (row >= 0) variables.useRow(source, row);
       const text = row < 0 ? null : table.text(row, column);
       return text === null ? undefined : table.isJson(row, column) ? parseJson(text) : text;
     };

@@ -58,7 +58,12 @@ export class Invocation extends ChannelCall implements Staged {
   resume(): void {
     this.channel.vu.loop.markActive();
     this.#resolve(
-      new Response(this.#exchange!, this.#message, this.#discards ? null : this.#rpc.response, this.#rpc.status),
+      new Response(
+        [this.#operation, this.#request, this.#exchange!],
+        this.#message,
+        this.#discards ? null : this.#rpc.response,
+        this.#rpc.status,
+      ),
     );
   }
 

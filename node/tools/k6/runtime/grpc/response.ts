@@ -5,6 +5,7 @@ import type { MessageType } from "../../../../plan/schema/proto-json.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import type { GrpcExchange } from "../../../../protocols/grpc/exchange.ts";
 import { framed } from "../../../../protocols/grpc/framing.ts";
+import { Checkable } from "../checkable.ts";
 import { codeOf } from "./operation.ts";
 
 export interface GrpcError {
@@ -51,7 +52,7 @@ function detailsOf(exchange: Exchange, status: () => MessageType): unknown[] {
 }
 
 /** The result of a unary call. `headers` and `trailers` are built on first use, because few scripts read them. */
-export class Response {
+export class Response extends Checkable {
   readonly status: number;
   readonly message: unknown;
   readonly error: GrpcError | null;
@@ -59,7 +60,14 @@ export class Response {
   #metadata: readonly [headers: Metadata, trailers: Metadata] | null = null;
 
   /** As in k6, a call that failed has a message with default values. `type` is null if the message is discarded. */
-  constructor(exchange: Exchange, message: unknown, type: MessageType | null, status: () => MessageType) {
+  constructor(
+    call: ConstructorParameters<typeof Checkable>,
+    message: unknown,
+    type: MessageType | null,
+    status: () => MessageType,
+  ) {
+    super(...call);
+    const [, , exchange] = call;
     this.status = codeOf(exchange);
     this.message = this.status === 0 ? message : (type?.decodeValue(NO_BYTES) ?? null);
     this.error = this.status === 0 ? null : errorOf(exchange, status);

@@ -162,7 +162,6 @@ export class HttpClient {
       timeoutMs,
       keepBody,
       compactsBody: true,
-      keepHeaders: true,
       // The HTTP client caches the last body of each `Step`. To save memory, all large bodies share one `Step`.
       step: body === null || (!Array.isArray(body) && body.length <= MAX_CACHED_BODY_LENGTH) ? step : this.#firstUse,
       http: step.needsHttp1 ? this.#http1 : this.http,

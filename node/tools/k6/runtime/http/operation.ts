@@ -4,6 +4,7 @@ import { type CompactBody, lentBytesOf } from "../../../../bodies/compact-body.t
 import { compactlyDecoded } from "../../../../bodies/decoding.ts";
 import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
+import type { Session } from "../../../../engine/session/session.ts";
 import { PHASES } from "../../../../metrics/results.ts";
 import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
 import { INTERNAL_PREFIX, OTHER, REQUESTS, UNTIMED } from "../../../../metrics/series/series.ts";
@@ -147,7 +148,8 @@ export class ScriptOperation extends Operation {
     const slot = this.#slotOf(status, isFailed, exchange, failure);
     arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
     arena.requestEnded(intervalOf(endMs), isFailed);
-    if (isFailed && failure?.code === DECOMPRESSION) this.failures.unsent("protocol", failure.message);
+    if (isFailed && failure?.code === DECOMPRESSION)
+      this.failures.ofExchange("protocol", failure.message, request, exchange);
     else if (isFailed || (this.expected === null && this.isListed(exchange))) this.failures.request(request, exchange);
     const durationMs = durationOf(exchange);
     const waitingMs = writtenMs === 0 ? 0 : (firstByteMs > 0 ? firstByteMs : endMs) - writtenMs;
@@ -168,7 +170,7 @@ export class ScriptOperation extends Operation {
   }
 
   /** Records a request that k6 counts although it cannot be sent, such as one to a URL without a scheme. */
-  recordUnsendable(failure: Failure, nowMs: number): void {
+  recordUnsendable(failure: Failure, nowMs: number, { actor }: Session): void {
     const { arena, intervalOf, observer } = this.context;
     const isFailed = this.#isUnexpected(0);
     const slot = this.#slotOf(NOT_TIMED, isFailed, null, failure);
@@ -177,13 +179,8 @@ export class ScriptOperation extends Operation {
     if (this.#selectedPhases.length > 0)
       this.#recordSelectedPhases(this.#setOf(NOT_TIMED, isFailed, null, failure), null, 0, 0);
     arena.requestEnded(intervalOf(nowMs), isFailed);
-    if (isFailed) this.failures.unsent("other", `not sent: ${failure.message}`);
+    if (isFailed) this.failures.unsent("other", `not sent: ${failure.message}`, actor);
     observer?.onUnsent(this, "other", failure.message);
-  }
-
-  /** Adds a failed check to the run's list of failures, with this response as an example. */
-  explainFailedCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
-    this.failures.scriptCheck(name, request, exchange);
   }
 
   /** Records the timings in `#selectedPhases`. As in k6, a phase that the request never reached counts as 0 ms. */

@@ -9,6 +9,7 @@ import { receivingMsOf } from "../../../../timing/receive-times.ts";
 import { LazyFields, responses } from "../contract.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Selection } from "../html/selection.ts";
+import type { Vu } from "../vu/vu.ts";
 import { pairsOf, responseCookiesOf } from "./cookies.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure } from "./errors.ts";
 import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
@@ -28,6 +29,15 @@ const require = createRequire(import.meta.url);
 export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
 
 const UNREAD = Symbol("unread");
+
+/** The latest part of a body that a script has read, and its response, for a check such as `check(response.json(), …)`. */
+let lastPart: unknown;
+let lastRead: Response | null = null;
+
+function taken(response: Response, part: unknown): unknown {
+  lastRead = response;
+  return (lastPart = part);
+}
 
 /** Returns the getter that reading a property would call, if any. */
 const getterOf: (object: object, name: string) => unknown = Function.prototype.call.bind(
@@ -184,23 +194,31 @@ export class Response extends LazyFields {
     };
   }
 
-  /** Adds a failed check to the run's list of failures, unless the response is already listed for its error status. */
-  static explainFailedCheck(response: unknown, name: string): void {
-    if (typeof response !== "object" || response === null || !(#transfer in response)) return;
+  /**
+   * Lists a failed check with the response that it has judged. `value` is that response, or the document or the body that
+   * the script has just taken from it. Returns false if it is neither.
+   */
+  static explainFailedCheck(value: unknown, name: string, { session }: Vu): boolean {
+    const isObject = typeof value === "object" && value !== null;
+    const isOwn = lastRead !== null && lastRead.#transfer?.exchange?.actor === session?.actor;
+    const isPart = isOwn && (isObject || typeof value === "string") && value === lastPart;
+    const response = isObject && #transfer in value ? value : isPart ? lastRead : null;
+    if (response === null) return false;
     const answer = response.#answer();
     const transfer = response.#transfer!;
-    if (answer === null || answer.status >= 400) return;
+    if (answer === null) return true;
     // The list may quote the body, so the exchange gets it back meanwhile.
     if (response.#isTaken) answer.bodyText = response.#content as string;
     transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
     if (response.#isTaken) answer.bodyText = null;
+    return true;
   }
 
   get body(): unknown {
-    if (this.#body !== UNREAD) return this.#body;
+    if (this.#body !== UNREAD) return taken(this, this.#body);
     const answer = this.#answer();
-    return (this.#body =
-      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#content, this.#transfer!.request));
+    this.#body = answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#content, this.#transfer!.request);
+    return taken(this, this.#body);
   }
 
   set body(value: unknown) {
@@ -240,10 +258,10 @@ export class Response extends LazyFields {
 
   /** As in k6, all calls without a selector share one document, and a selector gives a new value from the body. */
   json(selector?: unknown): unknown {
-    if (selector !== undefined) return this.#select(String(selector));
+    if (selector !== undefined) return taken(this, this.#select(String(selector)));
     if (this.#jsonBody?.document) this.#json = this.#jsonBody.document.whole();
     if (this.#json === UNREAD) this.#json = documentOf(this.#text("JSON"), true);
-    return this.#json;
+    return taken(this, this.#json);
   }
 
   html(selector?: unknown): Selection {

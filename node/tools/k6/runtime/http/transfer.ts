@@ -109,7 +109,7 @@ export class Transfer implements Caller, Staged {
       if (vu.script.options.httpDebug !== "") logRequest(vu, this.prepared);
       vu.session!.send(operation, this.prepared, this, nowMs);
     } else {
-      operation.recordUnsendable((this.failure = { code: GENERIC, message: flaw }), nowMs);
+      operation.recordUnsendable((this.failure = { code: GENERIC, message: flaw }), nowMs, vu.session!);
       this.#sample();
       this.#end();
     }

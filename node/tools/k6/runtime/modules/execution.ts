@@ -111,7 +111,7 @@ const testView = viewOf({
   fail: (vu) => (message?: unknown) => {
     const text = withMessage("test marked as failed", message);
     if (vu.scope === null) throw new Error("execution.test.fail() called outside of VU context");
-    vu.scope.failures.unsent("test_fail", text);
+    vu.scope.failures.unsent("test_fail", text, vu.session?.actor);
     vu.log("error", text);
   },
   options: (vu) => optionsOf(scopeOf(vu, "test options").script),

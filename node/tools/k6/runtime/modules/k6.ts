@@ -3,6 +3,7 @@
 import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { GROUP_DURATION } from "../../../../metrics/series/series.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
+import { Checkable } from "../checkable.ts";
 import { andThen, isAsyncFunction, isSuspended, suspend } from "../contract.ts";
 import { Response } from "../http/response.ts";
 import { MAX_CACHED_GROUPS, ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";
@@ -20,7 +21,7 @@ export function k6Module(vu: Vu): object {
     check(value: unknown, checks: unknown, tags?: unknown): unknown {
       const current = vu.tagsToRecord("Using check()");
       if (checks === undefined || checks === null) throw new TypeError("no checks provided to `check`");
-      return runChecks(value, checks as Checks, Object.keys(checks), 0, current.withAll(tags), true);
+      return runChecks(vu, value, checks as Checks, Object.keys(checks), 0, current.withAll(tags), true);
     },
     fail,
     group: (name: unknown, callback: unknown): unknown => group(vu, String(name), callback),
@@ -41,7 +42,15 @@ function fail(message: unknown = ""): never {
 }
 
 /** Runs the checks from position `from` on. A check that throws has failed, and the later ones do not run. */
-function runChecks(value: unknown, checks: Checks, names: string[], from: number, tags: TagSet, ok: boolean): unknown {
+function runChecks(
+  vu: Vu,
+  value: unknown,
+  checks: Checks,
+  names: string[],
+  from: number,
+  tags: TagSet,
+  ok: boolean,
+): unknown {
   for (let i = from; i < names.length; i++) {
     const name = names[i]!;
     const check = checks[name];
@@ -50,23 +59,24 @@ function runChecks(value: unknown, checks: Checks, names: string[], from: number
     try {
       if (typeof check === "function") result = check(value);
     } catch (error) {
-      record(tags, slot, name, value, false);
+      record(vu, tags, slot, name, value, false);
       throw error;
     }
-    if (isSuspended(result)) return continueChecks(result, slot, value, checks, names, i, tags, ok);
-    if (!record(tags, slot, name, value, result)) ok = false;
+    if (isSuspended(result)) return continueChecks(result, slot, vu, value, checks, names, i, tags, ok);
+    if (!record(vu, tags, slot, name, value, result)) ok = false;
   }
   return ok;
 }
 
 /** Resumes `runChecks` after a check blocked. It is separate so that `runChecks` need not allocate these closures. */
 function continueChecks(suspended: unknown, slot: number, ...state: Parameters<typeof runChecks>): unknown {
-  const [value, checks, names, at, tags, ok] = state;
+  const [vu, value, checks, names, at, tags, ok] = state;
   return andThen(
     suspended,
-    (result) => runChecks(value, checks, names, at + 1, tags, record(tags, slot, names[at]!, value, result) && ok),
+    (result) =>
+      runChecks(vu, value, checks, names, at + 1, tags, record(vu, tags, slot, names[at]!, value, result) && ok),
     (error) => {
-      record(tags, slot, names[at]!, value, false);
+      record(vu, tags, slot, names[at]!, value, false);
       throw error;
     },
   );
@@ -80,12 +90,18 @@ function newCheckSlot(tags: TagSet, name: string, check: unknown): number {
   return tags.addCheckSlot(name);
 }
 
-function record(tags: TagSet, slot: number, name: string, value: unknown, result: unknown): boolean {
+function record(vu: Vu, tags: TagSet, slot: number, name: string, value: unknown, result: unknown): boolean {
   const passed = Boolean(result);
   tags.table.recorder.hit(slot, passed);
   tags.table.observer?.onCheck(name, passed, null);
-  if (!passed) Response.explainFailedCheck(value, name);
+  if (!passed) explain(vu, value, name);
   return passed;
+}
+
+/** Lists a failed check among the failures, with the request that it has judged if `value` shows which that is. */
+function explain(vu: Vu, value: unknown, name: string): void {
+  if (Response.explainFailedCheck(value, name, vu) || Checkable.explainFailedCheck(value, name)) return;
+  vu.scope?.failures.unsent("check", name, vu.session?.actor);
 }
 
 /** V8 would have to copy and hash a newly joined path each time to find its tags. */

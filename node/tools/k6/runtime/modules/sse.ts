@@ -199,7 +199,7 @@ class EventStream implements Caller {
         this.#endRequest = end;
         this.#onErrorEvent = (data) => {
           const hasFailed = tokens.error !== null || this.#head!.status >= 400;
-          if (!hasFailed) operation.recordErrorEvent(prepared, reasonOfErrorEvent(data));
+          if (!hasFailed) operation.recordErrorEvent(prepared, reasonOfErrorEvent(data), vu.session?.actor);
         };
       },
     };

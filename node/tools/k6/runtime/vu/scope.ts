@@ -1,5 +1,6 @@
 // Holds what the VUs of one scenario or phase share within a thread, such as the session context and initial tags.
 
+import type { Actor } from "../../../../common/actor.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
@@ -82,12 +83,12 @@ export class Scope {
   }
 
   /** Counts and logs an exception. Exceptions are grouped by message and by the top stack frame in the user's files. */
-  recordException(description: string): void {
+  recordException(description: string, actor: Actor | undefined): void {
     const [message, place] = description.split("\n    at ", 2);
     // Truncate the message, so that the location still fits within the length limit of a failure's reason.
     const reason =
       place === undefined ? message! : `${this.context.arena.series.mask(message!).slice(0, 150)} at ${place}`;
-    this.failures.unsent("exception", reason, description);
+    this.failures.unsent("exception", reason, actor, description);
     this.script.source.resources.log({ level: "error", text: description });
   }
 

@@ -232,7 +232,7 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   #recordStray(text: string): void {
-    if (this.scope !== null) this.scope.recordException(text);
+    if (this.scope !== null) this.scope.recordException(text, this.session?.actor);
     else if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
   }
 

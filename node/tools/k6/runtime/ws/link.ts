@@ -5,7 +5,7 @@ import { threadBudget } from "../../../../budget/thread-budget.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Waiter } from "../../../../engine/session/gate.ts";
 import { errorDetail } from "../../../../metrics/errors/error-details.ts";
-import type { Exchange } from "../../../../protocols/contract/driver.ts";
+import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../../protocols/ws/driver.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
@@ -46,6 +46,7 @@ export class Link implements Caller, Adopter, Waiter {
   readonly #operation: HandshakeOperation;
   readonly #url: ParsedUrl | null;
   #tags: TagSet;
+  #handshake: PreparedRequest | null = null;
   #connection: Connection | null = null;
   #release: (() => void) | null = null;
   #pings: Map<string, number> | null = null;
@@ -79,7 +80,7 @@ export class Link implements Caller, Adopter, Waiter {
   open({ headers, cookies, compresses }: SocketParams, subprotocols: readonly string[]): void {
     const operation = this.#operation;
     if (this.#url === null) {
-      operation.recordLoss(errorDetail("other", `not sent: ${MALFORMED}`));
+      operation.recordLoss(errorDetail("other", `not sent: ${MALFORMED}`), null, this.#vu.session!);
       return this.#settle({ type: "refused", error: MALFORMED });
     }
     const { origin, path } = this.#url;
@@ -95,6 +96,7 @@ export class Link implements Caller, Adopter, Waiter {
       network: operation.network,
       message: { awaitsReply: false, settings: { subprotocols, compresses, adopter: this } },
     };
+    this.#handshake = request;
     this.#vu.session!.send(operation, request, this, monotonicMs());
   }
 
@@ -196,7 +198,7 @@ export class Link implements Caller, Adopter, Waiter {
   }
 
   onClosed(closure: Closure): void {
-    if (closure.error !== null) this.#operation.recordLoss(closure.error);
+    if (closure.error !== null) this.#operation.recordLoss(closure.error, this.#handshake, this.#vu.session!);
     this.push({ type: "closed", closure });
   }
 

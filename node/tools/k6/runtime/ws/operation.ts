@@ -1,6 +1,7 @@
 // Records the handshakes of a script's WebSocket connections. As in k6, they do not count as HTTP requests.
 
 import { Operation } from "../../../../engine/session/operation.ts";
+import type { Session } from "../../../../engine/session/session.ts";
 import type { ErrorDetail } from "../../../../metrics/errors/error-details.ts";
 import type { Network } from "../../../../net/network.ts";
 import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
@@ -37,7 +38,8 @@ export class HandshakeOperation extends Operation {
   }
 
   /** Records a failure for a connection that broke or that could not be attempted. */
-  recordLoss({ kind, reason }: ErrorDetail): void {
-    this.failures.unsent(kind, reason);
+  recordLoss({ kind, reason }: ErrorDetail, handshake: PreparedRequest | null, { actor }: Session): void {
+    if (handshake === null) this.failures.unsent(kind, reason, actor);
+    else this.failures.ofConnection(kind, reason, handshake, actor);
   }
 }

@@ -1,0 +1,137 @@
+// Finds what nearly all failures of one cause have in common: an agent, a zone, an instance, a data row or a VU.
+//
+// Four failures on one of two agents mean nothing, and four with one of fifty rows do. So a value is named only if
+// chance is very unlikely to give it that many, given the part of the requests that it has.
+//
+// Several values can pass that test for one reason. A revoked row may always go to the same agent, and a broken agent
+// may always reach the same instance. The true cause is the one with the fewest requests, because the others also have
+// requests that went well. Values that cannot be told apart in this way are named together.
+
+import { BY_AGENT, BY_INSTANCE, type Failures, type Series } from "../../metrics/series/series.ts";
+import { keptTallies, type Spread, type Tally } from "../../metrics/series/spread.ts";
+import { isOfWarmUp } from "../../metrics/series/warm-up.ts";
+import { plannedVus } from "../../plan/schedule/vu-ids.ts";
+import type { MemberRecord } from "../records.ts";
+import type { Common } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { type Sample, samplesOf } from "./outliers.ts";
+import { countOf, Readings } from "./readings.ts";
+import { tagOf } from "./series-table.ts";
+import { sum } from "./sums.ts";
+
+const NEARLY_ALL = 0.9;
+/** A run has up to 100 causes and five kinds of value, so a higher limit would often name one by chance. */
+const MAX_CHANCE = 1e-4;
+/** A value is left out if it has this many times the requests of another that is named. */
+const MAX_RATIO = 1.5;
+
+/** The failures of one step that have the same cause. */
+export interface Cause {
+  readonly name: string;
+  readonly scenarios: ReadonlySet<string>;
+  readonly count: number;
+  readonly spread: Spread;
+}
+
+/** Adds an agent and its zone to its own failures. Only its final report has them, like its other series of its own. */
+export function withOwnTallies(all: readonly Series[], { name, zone }: MemberRecord): readonly Series[] {
+  if (!all.some(({ value }) => value.type === "failures")) return all;
+  const { requests: rows } = new Readings(all.filter((one) => !isOfWarmUp(one)));
+  return all.map((series) => {
+    const { count, spread } = series.value as Failures;
+    if (series.value.type !== "failures" || spread === undefined) return series;
+    const step = rows.select({ scenario: tagOf(series, "scenario"), name: tagOf(series, "name") });
+    const own = { number: 0, count, share: 0, requests: countOf(step, "count") };
+    const tallies = keptTallies([
+      ...spread.tallies,
+      { ...own, kind: "agent", name },
+      ...(zone === "" ? [] : [{ ...own, kind: "zone", name: zone } as const]),
+    ]);
+    return { ...series, value: { ...series.value, spread: { ...spread, tallies } } };
+  });
+}
+
+export class CommonFinder {
+  readonly #merged: Merged;
+  readonly #intervalOf: (atMs: number) => number;
+  #agents: Sample[] | undefined;
+  #instances: Sample[] | undefined;
+
+  /** `intervalOf` returns the interval of the time series for a swarm time. */
+  constructor(merged: Merged, intervalOf: (atMs: number) => number) {
+    this.#merged = merged;
+    this.#intervalOf = intervalOf;
+  }
+
+  of(cause: Cause): Common | null {
+    const { count, spread } = cause;
+    const unlikely = spread.tallies
+      .filter((tally) => tally.count >= NEARLY_ALL * count)
+      .map((tally) => ({ ...tally, share: Math.max(tally.share, this.#shareOf(tally, cause)) }))
+      .filter((tally) => chanceOf(Math.min(count, spread.iterations), tally.count / count, tally.share) < MAX_CHANCE);
+    const least = Math.min(...unlikely.map(({ share }) => share));
+    const named = unlikely.filter(({ share }) => share < MAX_RATIO * least).sort((a, b) => b.share - a.share);
+    if (named.length === 0) return null;
+    const { agent, zone, instance, row, vu } = Object.fromEntries(named.map((tally) => [tally.kind, tally]));
+    return {
+      count: Math.min(count, ...named.map((tally) => tally.count)),
+      ...(agent && { agent: agent.name }),
+      ...(zone && !agent && { zone: zone.name }),
+      ...(instance && { instance: instance.name }),
+      ...(row && { row: { file: row.name, line: row.number } }),
+      ...(vu && !agent && !instance && !row && { vu: vu.number }),
+    };
+  }
+
+  /** Returns the part of the requests that the swarm's own figures give to a value, or 1 if they cannot tell. */
+  #shareOf({ kind, name, requests }: Tally, cause: Cause): number {
+    const { readings, scenarios } = this.#merged;
+    if (kind === "row") return 0;
+    if (kind === "vu") {
+      // With an arrival rate, a few VUs may run nearly all iterations.
+      const executors = scenarios.flatMap(({ scenario }) =>
+        cause.scenarios.has(scenario.name) ? scenario.executor : [],
+      );
+      const [executor] = executors;
+      return executors.length !== 1 || "curve" in executor! ? 1 : 1 / Math.max(1, plannedVus(executor!));
+    }
+    if (kind === "instance") {
+      const all = (this.#instances ??= samplesOf(readings, BY_INSTANCE, "instance", "origin"));
+      const origins = new Set(all.filter((one) => one.name === name).map(({ among }) => among));
+      return this.#partOf(
+        all.filter(({ among }) => origins.has(among)),
+        (one) => one.name === name,
+        cause,
+      );
+    }
+    const all = (this.#agents ??= samplesOf(readings, BY_AGENT, "agent", "zone"));
+    const ofScenario = this.#partOf(all, (one) => (kind === "agent" ? one.name : one.among) === name, cause);
+    // A step can be spread less evenly than its scenario, as one is that only the first VU takes.
+    const steps = readings.requests.select({ name: cause.name });
+    const ofStep = countOf(
+      steps.filter((one) => cause.scenarios.has(tagOf(one, "scenario"))),
+      "count",
+    );
+    return Math.max(ofScenario, ofStep === 0 ? 0 : Math.min(1, requests / ofStep));
+  }
+
+  /** Compares the rates of requests while the failures happened, because nothing fails where nothing is sent. */
+  #partOf(all: readonly Sample[], isOwn: (sample: Sample) => boolean, { scenarios, spread }: Cause): number {
+    const [from, to] = [this.#intervalOf(spread.firstMs), this.#intervalOf(spread.lastMs)];
+    const meanwhile = ({ requests, first, last }: Sample): number =>
+      (requests * Math.max(0, Math.min(last, to) - Math.max(first, from) + 1)) / (last - first + 1);
+    const like = all.filter(({ scenario }) => scenarios.has(scenario));
+    const own = sum(like.filter(isOwn).map(meanwhile));
+    return own === 0 ? 1 : own / sum(like.map(meanwhile));
+  }
+}
+
+/**
+ * Returns an upper bound on the chance that some value gets `part` of the trials, if each value gets one with the
+ * probability `share`. It is Chernoff's bound for one value, times the number of such values.
+ */
+export function chanceOf(trials: number, part: number, share: number): number {
+  if (part <= share || share <= 0) return 1;
+  const rest = part >= 1 ? 0 : (1 - part) * Math.log((1 - part) / (1 - share));
+  return Math.exp(-trials * (Math.min(1, part) * Math.log(Math.min(1, part) / share) + rest)) / share;
+}
