@@ -16,7 +16,7 @@ import { MAX_ACTIONS } from "../core/runs/actions.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { MAX_UNREADABLE } from "../core/runs/unreadable-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
-import { MAX_EXAMPLES, MAX_ROWS } from "../metrics/series/examples.ts";
+import { MAX_EXAMPLES, MAX_ROWS } from "../metrics/series/example.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { MAX_TALLIES, TALLY_KINDS } from "../metrics/series/spread.ts";
 import { MAX_SLOWEST } from "../metrics/series/traces.ts";

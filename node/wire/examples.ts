@@ -1,6 +1,6 @@
 // Converts the examples of requests, and the spread of a cause's failures, to and from their wire form.
 
-import { type Example, MAX_EXCHANGE_LENGTH, MAX_TEXT_LENGTH } from "../metrics/series/examples.ts";
+import { type Example, MAX_EXCHANGE_LENGTH, MAX_TEXT_LENGTH } from "../metrics/series/example.ts";
 import { MAX_KEY_TEXT_LENGTH } from "../metrics/series/series.ts";
 import { keptTallies, type Spread, TALLY_KINDS } from "../metrics/series/spread.ts";
 import { choice, count, type Loose, messages, number, text, timeMs } from "./check.ts";

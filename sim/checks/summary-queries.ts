@@ -16,6 +16,7 @@ const POLL_MS = 50;
 export interface SummaryReply {
   /** The summary is null if the agent did not return one. */
   readonly summary: Summary | null;
+  readonly exchanges?: Readonly<Record<string, string>> | undefined;
   readonly tookMs: number;
 }
 
@@ -29,7 +30,7 @@ export function querySummaries(world: World, agents: readonly Agent[], run: stri
     world.querySummary(agent.id, run, (reply) => {
       open.delete(agent);
       const tookMs = world.elapsedMs - askedAtMs;
-      if (reply.kind === "summary") replies[index] = { summary: reply.summary, tookMs };
+      if (reply.kind === "summary") replies[index] = { summary: reply.summary, exchanges: reply.exchanges, tookMs };
       // A run that never started, in a lineage that the agent has left, has no summary. Saying so is a reply.
       else if (agent.machine && hasLeftBehind(agent.machine, run)) replies[index] = { summary: null, tookMs };
     });

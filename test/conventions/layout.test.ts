@@ -120,7 +120,7 @@ const LAYERS: Record<string, string[]> = {
     "vu",
     "encoding.ts experimental html program",
     "crypto",
-    "contract.ts",
+    "checkable.ts contract.ts",
   ],
   "node/engine/threads": [
     ".",

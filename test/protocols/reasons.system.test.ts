@@ -17,7 +17,7 @@ import * as h2 from "./http/h2/servers.ts";
 
 async function settled(origin, more = {}, policy = undefined, resolve = undefined) {
   using client = clientOf(policy, resolve);
-  return await client.settle(requestTo(origin, { keepBody: false, keepHeaders: false, ...more }));
+  return await client.settle(requestTo(origin, { keepBody: false, ...more }));
 }
 
 async function errorAt(...all) {
@@ -130,7 +130,7 @@ for (const { name, http, plain } of CLIENTS) {
           assert.ok(exchange.sample().length <= SAMPLE_BYTES);
         }
       }
-      const success = await settled(target.origin, { http, path: "/200/identity", keepHeaders: true });
+      const success = await settled(target.origin, { http, path: "/200/identity" });
       assert.equal(success.sample().length, 0);
       assert.deepEqual(success.headers().slice(0, 4), ["content-encoding", "identity", "x-id", "7"]);
     });

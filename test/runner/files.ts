@@ -38,6 +38,7 @@ const NIGHTLY_GROUPS = {
   "asked-credentials": /^test\/asked\/credentials\//,
   "asked-variables": /^test\/asked\/variables\//,
   verdict: /^test\/verdict\//,
+  failures: /^test\/failures\//,
   ceilings: /^test\/asked\/ceilings\//,
   "k6-load": /^test\/tools\/k6\/generated\/load/,
   "k6-generated": /^test\/tools\/k6\/generated\//,

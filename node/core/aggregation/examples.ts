@@ -1,7 +1,8 @@
 // Puts the examples of requests into the form of the summary, and finds the headers and bodies that belong to them.
 
 import { timeText } from "../../common/time-text.ts";
-import { type Example, examplesIn, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/examples.ts";
+import { type Example, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/example.ts";
+import { examplesIn } from "../../metrics/series/examples.ts";
 import type { Failures, Series } from "../../metrics/series/series.ts";
 import type { Members } from "../membership/members.ts";
 import type { Example as ShownExample, Failure, Summary } from "../summary-type.ts";

@@ -2,7 +2,8 @@
 
 import { DROP_REASONS, PHASES, type ScenarioTotals } from "../../metrics/results.ts";
 import { addExactly, type ExactSum } from "../../metrics/series/exact-sum.ts";
-import { type Example, examplesIn } from "../../metrics/series/examples.ts";
+import { type Example } from "../../metrics/series/example.ts";
+import { examplesIn } from "../../metrics/series/examples.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type {
   Counter,

@@ -2,7 +2,7 @@
 // and gathers them on request.
 
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
-import { MAX_EXCHANGES_LENGTH } from "../../metrics/series/examples.ts";
+import { MAX_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
 import { isFoldable, MAX_UNFOLDED } from "../../metrics/series/folding.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { exchangesOf } from "../aggregation/examples.ts";

@@ -49,7 +49,7 @@ export class SeriesChanges {
       }
       const isSame = before[i] === series || (order === 0 && isSameValue(before[i]!.value, series.value));
       changedIn[at] = isSame ? this.#changedIn[i]! : sequence;
-      if (series.value.type === "failures") {
+      if (before[i] !== series && series.value.type === "failures") {
         const isKnown = order === 0 && areSameExamples(examplesIn(before[i]!), examplesIn(series));
         this.#examplesIn.set(series, (isKnown && this.#examplesIn.get(before[i]!)) || sequence);
       }

@@ -3,7 +3,7 @@
 
 import { packedTextOf } from "../../metrics/packed-sketch.ts";
 import type { Snapshot } from "../../metrics/results.ts";
-import type { Example } from "../../metrics/series/examples.ts";
+import type { Example } from "../../metrics/series/example.ts";
 import type { Failures, Series, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 

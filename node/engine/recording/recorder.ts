@@ -2,7 +2,7 @@
 
 import { MAX_FOLDED_SERIES } from "../../budget/limits.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
-import { MAX_EXAMPLES } from "../../metrics/series/examples.ts";
+import { MAX_EXAMPLES } from "../../metrics/series/example.ts";
 import { foldedKey, isEvictable, keyOf, rowKey } from "../../metrics/series/merge.ts";
 import {
   GROUP_DURATION,

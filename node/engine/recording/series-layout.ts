@@ -2,7 +2,7 @@
 // pages of histogram buckets in the order in which they were first needed. A position counts Float64 elements from the
 // start, so the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
 
-import { MAX_EXAMPLES } from "../../metrics/series/examples.ts";
+import { MAX_EXAMPLES } from "../../metrics/series/example.ts";
 import type { SeriesType } from "../../metrics/series/series.ts";
 import { MAX_SLOWEST, WINDOWS } from "../../metrics/series/traces.ts";
 import { BUCKETS } from "../../metrics/sketch.ts";

@@ -3,7 +3,7 @@
 import { BucketWriter } from "../../metrics/packed-buckets.ts";
 import { packedSketch } from "../../metrics/packed-sketch.ts";
 import { finite } from "../../metrics/series/exact-sum.ts";
-import { earliest, type Example, MAX_EXAMPLES } from "../../metrics/series/examples.ts";
+import { earliest, type Example, MAX_EXAMPLES } from "../../metrics/series/example.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Requests, SeriesType, SeriesValue } from "../../metrics/series/series.ts";
 import type { Spread } from "../../metrics/series/spread.ts";

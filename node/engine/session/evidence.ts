@@ -5,7 +5,7 @@
 // described, and a slow request only if it is still among the slowest a moment later.
 
 import type { Actor } from "../../common/actor.ts";
-import { type Example, MAX_EXAMPLES, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/examples.ts";
+import { type Example, MAX_EXAMPLES, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/example.ts";
 import { SLOWEST } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../../timing/clock.ts";

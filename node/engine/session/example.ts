@@ -3,7 +3,7 @@
 import { decompressedStart } from "../../bodies/content-coding.ts";
 import type { Actor, UsedRow } from "../../common/actor.ts";
 import type { RecordedBody, RecordedExchange, RecordedMessage } from "../../common/exchange-schema.ts";
-import { type Example, MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/examples.ts";
+import { type Example, MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
 import { isCredential, MASK, maskUrl } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { sizeOf, startOf } from "../../protocols/contract/request-body.ts";

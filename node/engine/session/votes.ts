@@ -4,7 +4,7 @@
 // the failures since it last took the lead are counted for it, so its count can be a little too low.
 
 import type { Actor, RowSource } from "../../common/actor.ts";
-import { MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/examples.ts";
+import { MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
 import type { Spread, Tally, TallyKind } from "../../metrics/series/spread.ts";
 
 class Vote<T> {

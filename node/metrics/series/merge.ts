@@ -7,7 +7,8 @@ import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
 import { endpointKeyOf, isOfEndpoint, isOfUrl, MAX_URL_SERIES } from "./endpoints.ts";
 import { addExactly } from "./exact-sum.ts";
-import { earliest, slowest, withBoundedExamples } from "./examples.ts";
+import { earliest, slowest } from "./example.ts";
+import { withBoundedExamples } from "./examples.ts";
 import {
   type Failures,
   type Gauge,

@@ -3,7 +3,7 @@
 
 import type { SketchData } from "../sketch.ts";
 import type { ExactSum } from "./exact-sum.ts";
-import type { Example } from "./examples.ts";
+import type { Example } from "./example.ts";
 import type { Spread } from "./spread.ts";
 import type { TracedRequest } from "./traces.ts";
 

@@ -53,6 +53,7 @@ const keyOf = ({ kind, number, name }: Tally): string => `${kind} ${number} ${na
 
 function sumOf(a: Tally, b: Tally): Tally {
   const count = a.count + b.count;
-  const share = a.share === b.share ? a.share : (a.share * a.count + b.share * b.count) / count;
+  const isMixed = a.share > 0 && b.share > 0 && a.share !== b.share;
+  const share = isMixed ? Math.min(1, (a.share * a.count + b.share * b.count) / count) : Math.max(a.share, b.share);
   return { ...a, count, share, requests: a.requests + b.requests };
 }

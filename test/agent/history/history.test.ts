@@ -43,7 +43,7 @@ function swarmOf(t) {
       log,
       members: () => members,
       record: () => record,
-      gather: async () => WHOLE,
+      gather: async () => ({ summary: WHOLE }),
     });
     t.after(() => history.close());
     await history.start();
@@ -61,13 +61,21 @@ test("a later judgement adds to the earlier one on every agent, also on a newcom
   const join = swarmOf(t);
   const [a, b] = [await join(), await join()];
   await a.judge({ record, summary: WHOLE }, { outcome });
-  await b.judge({ record, ...(await b.settle(record, WHOLE)) }, { accepted: true });
+  await b.judge({ record, ...(await b.settle(record, { summary: WHOLE })) }, { accepted: true });
   for (const agent of [a, b, await join()])
-    assert.deepEqual(await agent.settle(record, WHOLE), { summary: WHOLE, judgement: { outcome, accepted: true } });
+    assert.deepEqual(await agent.settle(record, { summary: WHOLE }), {
+      summary: WHOLE,
+      exchanges: undefined,
+      judgement: { outcome, accepted: true },
+    });
   const [listed] = await (await join()).list([{ run: "r", state: "finished" }], 10);
   assert.equal(listed.outcome.text, "failed, accepted");
   const later = { ...record, spec: { ...record.spec, publishedAtMs: NOW + 1 } };
-  assert.deepEqual((await a.settle(later, WHOLE)).judgement, undefined, "a later run with the same id is not judged");
+  assert.deepEqual(
+    (await a.settle(later, { summary: WHOLE })).judgement,
+    undefined,
+    "a later run with the same id is not judged",
+  );
 });
 
 test("the latest judgement wins in any order, and is passed only to those that lack it", async () => {
@@ -93,8 +101,9 @@ test("a judgement from an agent without a disk outlasts a restart of all agents"
   await judge.judge(await judge.read("r"), { accepted: true });
   const rejoin = swarmOf(t);
   await rejoin(disk);
-  assert.deepEqual(await (await rejoin()).settle(record, WHOLE), {
+  assert.deepEqual(await (await rejoin()).settle(record, { summary: WHOLE }), {
     summary: WHOLE,
+    exchanges: undefined,
     judgement: { outcome, accepted: true },
   });
 });
@@ -118,15 +127,15 @@ test("an agent gives the most complete of its own summary and the stored ones", 
   ]) {
     const agent = await join();
     for (const summary of gathered)
-      assert.equal((await agent.settle(record, summary)).summary.agents.reported, reported, name);
+      assert.equal((await agent.settle(record, { summary })).summary.agents.reported, reported, name);
   }
 });
 
 test("a more complete summary replaces the stored one", async (t) => {
   const disk = await diskWith();
   const agent = await swarmOf(t)(disk);
-  await agent.settle(record, summaryOf(3, 0.75));
-  await agent.settle(record, WHOLE);
+  await agent.settle(record, { summary: summaryOf(3, 0.75) });
+  await agent.settle(record, { summary: WHOLE });
   await untilStored(disk, entryOf({ publishedAtMs: NOW, summary: WHOLE }, 0).revision);
 });
 

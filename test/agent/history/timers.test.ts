@@ -28,7 +28,7 @@ async function keeperAt(t, place) {
     network: { serve() {} },
     log: { warn() {} },
     record: () => runOf(plan(1, 1), NOW),
-    gather: async () => fullSummary({ run: "r", state: world.state }),
+    gather: async () => ({ summary: fullSummary({ run: "r", state: world.state }) }),
   });
   t.after(() => history.close());
   const pass = manualTime(t);

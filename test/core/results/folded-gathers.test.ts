@@ -112,7 +112,7 @@ it("a request for whole results does not join a folded gather", () => {
   const { net, second } = swarm(2);
   second(200);
   const { results } = net.of(net.ids[0]);
-  const folded = results.gather(RUN, true, net.nowMs, Infinity);
+  const folded = results.gather(RUN, true, net.nowMs, { tablesAtMs: Infinity });
   assert.equal(results.gather(RUN, false, net.nowMs), folded);
   assert.notEqual(results.gather(RUN, true, net.nowMs), folded);
 });

@@ -130,7 +130,7 @@ export class GatherNet {
     this.#hopsTo.clear();
     this.hops = 0;
     this.#listeners.set(id, (summary) => found.push(summary));
-    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs, tablesAtMs, seriesAfter));
+    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs, { tablesAtMs, seriesAfter }));
     return found;
   }
 

@@ -110,7 +110,7 @@ test("credentials that the target echoes are not recorded", async () => {
   assert.equal(sample, "no user has *** or ***");
 });
 
-test("repeated failures are sampled once and look up no key again", () => {
+test("repeated failures are read only for their sample and five examples, and look up no key again", () => {
   let samples = 0;
   const response = {
     status: 500,
@@ -120,7 +120,7 @@ test("repeated failures are sampled once and look up no key again", () => {
     },
   };
   const { memory, interned } = iterate(100, { "/": response }, [{ get: "/", expect: { status: 200 } }]);
-  assert.deepEqual([failuresOf(memory)[0].count, samples, interned], [100, 1, 3]);
+  assert.deepEqual([failuresOf(memory)[0].count, samples, interned], [100, 6, 3]);
 });
 
 test("a response with a body supplies the sample that an empty one could not", () => {

@@ -45,7 +45,7 @@ test("only a table that does not fit into the plan becomes a file, which is not 
   };
   const data = { many: { csv: "many.csv", order: "random" }, wide: { csv: "wide.csv" }, few: { json: "few.json" } };
   const { plan, tables, files: paths } = load(files, { data }, { get: "/{{ id }}/{{ w }}/{{ n }}" });
-  assert.deepEqual(plan.data.few, { fields: ["n"], rows: [["1"]] });
+  assert.deepEqual(plan.data.few, { fields: ["n"], rows: [["1"]], source: { file: "few.json", lines: [0, 1, 1] } });
   assert.deepEqual(Object.keys(plan.files), ["data:many", "data:wide"]);
   assert.deepEqual(
     [tables.many.order, tables.many.rowCount, tables.many.text(100_000, 0)],

@@ -33,6 +33,7 @@ function render(text: string, more: Partial<Variables> = {}): string | null {
   return compileTemplate(text, scope, verbatim).render({
     k: 9,
     row: 7,
+    useRow() {},
     vu: 3,
     run: "r1",
     slots: ["abc", null],
