@@ -7,6 +7,7 @@ import { join, resolve } from "node:path";
 import { checkOutRelease } from "../test/support/released-version.ts";
 import { installedCommand, ROOT } from "./installed.ts";
 import { count, readOptions, someOf } from "./options.ts";
+import { FAILING_PATH } from "./peers/bodies.ts";
 import { inTurns, type TimedCommand } from "./peers/in-turns.ts";
 import { K6_SOURCES } from "./peers/k6-sources.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
@@ -24,6 +25,7 @@ const FLOWS: Readonly<Record<string, Work>> = {
   steps: [{ get: "/" }, { get: "/a" }, { get: "/b" }],
   flow: THREE_STEPS,
   script: K6_SOURCES["script-typical"]!,
+  "failing-script": K6_SOURCES["script-typical"]!.replace("/items/", `${FAILING_PATH}/items/`),
 };
 
 export async function run(args: string[]): Promise<void> {

@@ -13,9 +13,11 @@ import type { Recorder } from "../recording/recorder.ts";
 import { exampleOf, type Occurrence } from "./example.ts";
 import { Votes } from "./votes.ts";
 
-/** What has changed is written this often. A thread that crashes loses that much of it, but no example of a failure. */
+/** What has changed is written this often. A thread that crashes loses that much of it. */
 const VOTES_EVERY_MS = 250;
 const SLOWEST_EVERY_MS = 1000;
+/** In an outage all steps fail at once. Further examples wait for the next `flush`, so that the thread keeps its pace. */
+const EXAMPLES_AT_ONCE = 5;
 
 interface Cause {
   readonly slot: number;
@@ -37,6 +39,8 @@ export class Evidence {
   readonly #causes = new Map<number, Cause>();
   #changed: Cause[] = [];
   #latest: Cause | null = null;
+  readonly #waiting: [cause: Cause, rank: number, occurrence: Occurrence][] = [];
+  #allowance = EXAMPLES_AT_ONCE;
   #serial = 0;
   #exchangesLength = 0;
   #slowest: Example[] | null = null;
@@ -73,14 +77,27 @@ export class Evidence {
     return cause.examples < MAX_EXAMPLES;
   }
 
-  /** Describes the failure that was last passed to `failed`. */
+  /** Takes the failure that was last passed to `failed`. Nothing in `occurrence` but its actor may change later. */
   addExample(occurrence: Occurrence): void {
     const cause = this.#latest!;
+    this.#waiting.push([
+      cause,
+      cause.examples++,
+      { ...occurrence, actor: occurrence.actor && { ...occurrence.actor } },
+    ]);
+    this.#describeWaiting();
+  }
+
+  #describeWaiting(): void {
+    for (; this.#allowance > 0 && this.#waiting.length > 0; this.#allowance--)
+      this.#describe(...this.#waiting.shift()!);
+  }
+
+  #describe(cause: Cause, rank: number, occurrence: Occurrence): void {
     // A report would drop the others, and the first example of a later cause is worth more than the second of this one.
-    const hasRoom = this.#exchangesLength < (cause.examples === 0 ? 2 : 1) * MAX_EXCHANGES_LENGTH;
+    const hasRoom = this.#exchangesLength < (rank === 0 ? 2 : 1) * MAX_EXCHANGES_LENGTH;
     const example = this.#exampleOf(occurrence, hasRoom);
     this.#exchangesLength += example.exchange?.length ?? 0;
-    cause.examples++;
     this.#series.addExample(cause.slot, JSON.stringify(example));
     this.#series.rewrite(cause.slot, JSON.stringify(cause.votes.spread(this.swarmOf)));
   }
@@ -97,6 +114,9 @@ export class Evidence {
   /** Writes what is due at the monotonic time `nowMs`, and by default everything. */
   flush(nowMs = Number.POSITIVE_INFINITY): void {
     const next = (everyMs: number): number => (Number.isFinite(nowMs) ? nowMs + everyMs : 0);
+    this.#allowance = Number.isFinite(nowMs) ? EXAMPLES_AT_ONCE : nowMs;
+    this.#describeWaiting();
+    this.#allowance = Math.min(this.#allowance, EXAMPLES_AT_ONCE);
     if (nowMs >= this.#votesDueMs) {
       this.#votesDueMs = next(VOTES_EVERY_MS);
       for (const cause of this.#changed.splice(0)) {

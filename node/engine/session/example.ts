@@ -72,7 +72,7 @@ export function exampleOf(
     status,
     vu: actor?.vu,
     iteration: actor?.iteration,
-    method: short(request?.method),
+    method: short(request && mask(request.method)),
     url: short(url),
     durationMs: durationMs === undefined ? undefined : Math.round(1000 * Math.max(0, durationMs)) / 1000,
     address: short(address),
@@ -134,8 +134,15 @@ function messageOf(message: SeenResponse, mask: Mask): RecordedMessage {
 
 /** The names of cookies and the scheme of an authorization stay, because they tell what is missing or wrong. */
 function headerValueOf(name: string, value: string, mask: Mask): string {
-  if (/^cookie$/i.test(name)) return mask(value.replace(/(^|;\s*)([^=;]*=)?[^;]+/g, `$1$2${MASK}`));
-  if (/^set-cookie$/i.test(name)) return mask(value.replace(/^([^=;]*=)?[^;]+/, `$1${MASK}`));
+  if (/^(?:set-)?cookie$/i.test(name)) {
+    // In `set-cookie`, the parts after the first are attributes.
+    const hidden = (part: string): string => mask(/^[^=]*=/.exec(part)?.[0] ?? "") + MASK;
+    const isAttribute = (i: number): boolean => i > 0 && /^set-/i.test(name);
+    return value
+      .split(";")
+      .map((part, i) => (isAttribute(i) ? mask(part) : hidden(part)))
+      .join(";");
+  }
   if (value === "" || !isCredential(name, value)) return mask(value);
   return (/^(?:Bearer|Basic|Digest|Token|NTLM|Negotiate) /i.exec(value)?.[0] ?? "") + MASK;
 }

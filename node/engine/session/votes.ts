@@ -5,7 +5,7 @@
 
 import type { Actor, RowSource } from "../../common/actor.ts";
 import { MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
-import type { Spread, Tally, TallyKind } from "../../metrics/series/spread.ts";
+import { keptTallies, type Spread, type Tally, type TallyKind } from "../../metrics/series/spread.ts";
 
 class Vote<T> {
   value: T | undefined = undefined;
@@ -61,7 +61,7 @@ export class Votes {
       ),
     ].filter(({ count }) => count > 0);
     const [firstMs, lastMs] = [Math.round(swarmOf(this.#firstMs)), Math.round(swarmOf(this.#lastMs))];
-    return { firstMs, lastMs, iterations: this.#iterations, tallies };
+    return { firstMs, lastMs, iterations: this.#iterations, tallies: keptTallies(tallies) };
   }
 }
 

@@ -143,6 +143,7 @@ export class ScriptIteration implements Iteration, Listener {
     vu.globals.__ITER = vu.iteration = inTest.take(seat.isFirstScenario ? round : undefined);
     const actor = seat.session.actor!;
     actor.vu = vu.id;
+    actor.rows = vu.initActor.rows;
     actor.iteration = vu.iteration;
     if (isFirst) {
       noteFirst(vu, FIRST_ITER, inTest.first);

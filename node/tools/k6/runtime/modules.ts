@@ -46,7 +46,7 @@ const MODULES: Readonly<Record<string, BuiltInModule>> = {
   "k6/experimental/csv": {
     load() {
       const { createCsvModule } = require("./experimental/csv.ts") as typeof import("./experimental/csv.ts");
-      return (vu) => createCsvModule((name, build) => data().sharedArray(vu.script, name, build));
+      return (vu) => createCsvModule((name, build) => data().sharedArray(vu, name, build));
     },
   },
   "k6/experimental/fs": {

@@ -6,6 +6,7 @@ import { andThen, isAsyncFunction } from "../contract.ts";
 import type { Script } from "../vu/script.ts";
 import type { Vu } from "../vu/vu.ts";
 import { ROWS_KEY, readRows, writeRows } from "./data-rows.ts";
+import { watchedRows } from "./watched-rows.ts";
 
 /** `withSeed` encrypts these zeros to get random bytes. Each random number uses 6 bytes, so the size is a multiple of 6. */
 const BLOCK = Buffer.alloc(6 * 1024);
@@ -19,7 +20,7 @@ export function dataModule(vu: Vu): object {
       throw new Error("SharedArray constructor does not support async functions as second argument");
     if (typeof build !== "function")
       throw new Error("a function is expected as the second argument of SharedArray's constructor");
-    return sharedArray(vu.script, key, () => {
+    return sharedArray(vu, key, () => {
       // Do not warn for VU 0, because its SharedArrays already got their warnings when the script was published.
       if (vu.id !== 0 && !vu.script.source.isInspected)
         vu.script.logOnce("warn", builtByThreadsText(key, "the publisher has not seen it"));
@@ -37,7 +38,11 @@ export function builtByThreadsText(name: string, why: string): string {
 }
 
 /** Returns the SharedArray with this name, building it if necessary. This call blocks if `build` blocks. */
-export function sharedArray(script: Script, name: string, build: () => unknown): unknown {
+export function sharedArray(vu: Vu, name: string, build: () => unknown): unknown {
+  return andThen(rowsOf(vu.script, name, build), (rows) => watchedRows(vu, name, rows as readonly unknown[]));
+}
+
+function rowsOf(script: Script, name: string, build: () => unknown): unknown {
   const { sharedArrays, source } = script;
   const keep = (file: Uint8Array): unknown => sharedArrays.getOrInsertComputed(name, () => readRows(file));
   if (sharedArrays.has(name)) return sharedArrays.get(name);

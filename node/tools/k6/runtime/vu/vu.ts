@@ -1,5 +1,6 @@
 // A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
 
+import { Actor } from "../../../../common/actor.ts";
 import { Connections, INTERRUPTED, type RequestSender } from "../../../../engine/javascript/owners.ts";
 import type { VuPackages } from "../../../../engine/javascript/vu-packages.ts";
 import { unwatched } from "../../../../engine/recording/misses.ts";
@@ -57,6 +58,8 @@ export class Vu implements VuHost, LoopOwner {
   tags: TagSet | null = null;
   /** The path of the current group, such as `::shop::pay`. */
   group = "";
+  /** This has the rows of SharedArrays that the init code has read, which every iteration may use. */
+  readonly initActor = new Actor();
   /** The value of `__ITER`, or -1 before the first iteration. */
   iteration = -1;
   iterationInScenario = -1;

@@ -1,0 +1,133 @@
+// Kind: simulated, because no time plays a part.
+// Tests how one request is described: what is masked, what is cut, and what is only described.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gzipSync } from "node:zlib";
+import * as v from "valibot";
+import { EXCHANGE } from "../../node/common/exchange-schema.ts";
+import { chanceOf } from "../../node/core/aggregation/common.ts";
+import { Credentials } from "../../node/engine/recording/credentials.ts";
+import { exampleOf } from "../../node/engine/session/example.ts";
+import { readCsv } from "../../node/loader/files/csv.ts";
+import { readJsonTable } from "../../node/loader/files/json-table.ts";
+import { MAX_EXCHANGE_LENGTH } from "../../node/metrics/series/example.ts";
+import { lineOf } from "../../node/plan/syntax/row-lines.ts";
+import { SAMPLE_BYTES } from "../../node/protocols/http/limits.ts";
+import { exampleFromWire, exampleToWire } from "../../node/wire/examples.ts";
+import { forSeeds } from "../support/random.ts";
+
+const SECRET = "Zq8xK2mW9vLp4Rt7Yb3N";
+const { mask } = new Credentials({ secrets: { key: SECRET }, files: {} });
+
+function described(request = {}, response = undefined) {
+  const sent = { method: "POST", origin: "http://a", path: "/", headers: [], body: null, ...request };
+  const example = exampleOf({ atMs: 0, status: 500, request: sent, response }, mask, true);
+  return { example, ...v.parse(EXCHANGE, JSON.parse(example.exchange)) };
+}
+
+const answer = (body, headers = []) => ({
+  headers,
+  start: Buffer.from(body).subarray(0, SAMPLE_BYTES),
+  bytes: Buffer.byteLength(body),
+});
+
+test("credentials are masked in the URL, the headers and the bodies, and their names stay", () => {
+  const headers = ["Authorization", "Bearer abc123def456", "cookie", "sid=s3ss10n-1d; lang=de", "x-trace", SECRET];
+  const { example, request, response } = described(
+    { path: "/a?token=t0k3n-in-url&page=2", headers, body: '{"user":"ann","password":"hunter2-hunter2"}' },
+    answer("abc123def456 and hunter2-hunter2 are wrong", ["set-cookie", "sid=new-s3ss10n; Path=/"]),
+  );
+  assert.equal(example.url, "http://a/a?token=***&page=2");
+  assert.deepEqual(request.headers.flat(), [
+    "Authorization",
+    "Bearer ***",
+    "cookie",
+    "sid=***; lang=***",
+    "x-trace",
+    "***",
+  ]);
+  assert.equal(request.body.text, '{"user":"ann","password":"***"}');
+  assert.deepEqual(
+    [response.headers, response.body.text],
+    [[["set-cookie", "sid=***; Path=/"]], "*** and *** are wrong"],
+  );
+});
+
+test("no part of a credential shows where a body is cut", () => {
+  for (const filler of ["x", `${SECRET} `])
+    for (const end of [4096, SAMPLE_BYTES])
+      for (let at = end - SECRET.length; at < end; at++) {
+        const body = `${filler
+          .repeat(at)
+          .slice(0, at - (at % filler.length))
+          .padEnd(at)}${SECRET}${" y".repeat(9000)}`;
+        const { request, response } = described({ body }, answer(body));
+        for (const { text, isCut } of [request.body, response.body]) assert.ok(isCut && !text.includes("Zq8"), `${at}`);
+      }
+});
+
+test("a body is decoded, cut to 4 kB, or described", () => {
+  const latin1 = answer(Buffer.from("Größe", "latin1"), ["Content-Type", "text/plain; charset=iso-8859-1"]);
+  assert.deepEqual(described({}, latin1).response.body, { bytes: 5, text: "Größe" });
+  assert.deepEqual(described({}, answer(Buffer.from([0, 1, 2]))).response.body, { bytes: 3, omitted: "binary" });
+  assert.deepEqual(described({}, { ...answer(""), bytes: 9 }).response.body, { bytes: 9, omitted: "discarded" });
+  assert.deepEqual(described({}, answer("ab".repeat(5000))).response.body, {
+    bytes: 10_000,
+    text: "ab".repeat(2048),
+    isCut: true,
+  });
+  assert.equal(
+    described({ body: gzipSync("plain"), headers: ["content-encoding", "gzip"] }).request.body.text,
+    "plain",
+  );
+});
+
+test("the request id comes from the response, or else from the request", () => {
+  const idOf = (sent, received) => described({ headers: sent }, answer("", received)).example.requestId;
+  assert.equal(idOf(["x-request-id", "own"], ["cf-ray", "ray", "X-Request-ID", "theirs"]), "theirs");
+  assert.equal(idOf(["x-correlation-id", "own"], []), "own");
+  assert.equal(idOf([], ["x-amzn-RequestId", "aws"]), "aws");
+});
+
+test("whatever a request holds, its example stays within the limits and survives the wire", () => {
+  const pieces = ["\x07", "\x1b[2J", "é", "😀", "\ud83d", '"', "\\", "\n", " ", "a=b&", SECRET, "x".repeat(700)];
+  forSeeds(100, (random) => {
+    const text = (most) => Array.from({ length: random.integer(0, most) }, () => random.pick(pieces)).join("");
+    const headers = () => Array.from({ length: 2 * random.integer(0, 20) }, () => text(30));
+    const { example } = described(
+      { method: `M${text(9)}`, path: `/${text(200)}`, headers: headers(), body: text(200) },
+      answer(text(200), headers()),
+    );
+    assert.ok(example.exchange.length < MAX_EXCHANGE_LENGTH && !JSON.stringify(example).includes(SECRET));
+    const whole = { id: "i", atMs: 1, member: "m", ...example };
+    const empty = { name: "", address: "", instance: "", requestId: "", traceId: "", rows: [] };
+    const wire = Object.entries(exampleToWire(whole)).filter(([, value]) => value !== undefined);
+    assert.deepEqual(exampleFromWire({ ...empty, ...Object.fromEntries(wire) }), whole);
+  });
+});
+
+test("a row has the line on which it begins, with blank lines, cells of several lines and either line end", () => {
+  forSeeds(200, (random) => {
+    const [end, isJson] = [random.pick(["\n", "\r\n"]), random.next() < 0.5];
+    let text = isJson ? `[${end}` : `id,note${end}`;
+    const expected = Array.from({ length: random.integer(2, 30) }, (_, row) => {
+      text += `${isJson && row > 0 ? "," : ""}${random.next() < 0.1 ? end : ""}`;
+      const [line, inside] = [text.split("\n").length, random.next() < 0.2 ? end : ""];
+      text += isJson ? `{"id": "u${row}",${inside} "note": "n"}${end}` : `u${row},"a${inside}b"${end}`;
+      return line;
+    });
+    const { lines } = isJson ? readJsonTable(`${text}]`) : readCsv(text, new Set());
+    assert.deepEqual(
+      expected.map((_, row) => lineOf(lines, row)),
+      expected,
+    );
+  });
+  assert.deepEqual(readJsonTable('[{"a":"1"},{"a":"2"}]').lines, [], "rows that share a line have none");
+});
+
+test("the chance that one value gets all trials is that of drawing it each time", () => {
+  assert.ok(Math.abs(chanceOf(4, 1, 1 / 50) - 50 ** -3) < 1e-12);
+  assert.deepEqual([chanceOf(100, 1, 1), chanceOf(100, 0.9, 0.95), chanceOf(100, 1, 0)], [1, 1, 1]);
+  assert.ok(chanceOf(20, 0.9, 0.5) > chanceOf(20, 1, 0.5));
+});
