@@ -1,6 +1,6 @@
 // Defines the route that sends a run's summary as a file, in one of the formats that the command line writes.
 
-import type { FastifyInstance } from "fastify";
+import type { FastifyInstance, FastifyReply } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { RENDERERS } from "../summary/rendering/renderers.ts";
 import { RUN_PARAMS } from "./runs.ts";
@@ -22,13 +22,24 @@ export function downloadRoute(server: FastifyInstance, agent: () => Agent): void
     "/api/v1/runs/:run/download",
     { schema: { summary: "Get a run's summary as a file", params: RUN_PARAMS, querystring } },
     async ({ params, query }, reply) => {
-      const { ending, type } = FILES[query.format];
       const summary = await agent().results.summary(params.run);
-      const name = summary.run.replace(/[^\w.-]/g, "_") + ending;
-      return reply
-        .type(`${type}; charset=utf-8`)
-        .headers({ "content-disposition": `attachment; filename="${name}"`, "x-content-type-options": "nosniff" })
-        .send(query.format === "json" ? `${JSON.stringify(summary)}\n` : await RENDERERS[query.format](summary, true));
+      const text =
+        query.format === "json" ? `${JSON.stringify(summary)}\n` : await RENDERERS[query.format](summary, true);
+      return sendFile(reply, summary.run, FILES[query.format], text);
     },
   );
+}
+
+/** Sends a text that a browser saves under the run's name. */
+export function sendFile(
+  reply: FastifyReply,
+  run: string,
+  { ending, type }: typeof FILES.json,
+  text: string,
+): FastifyReply {
+  const name = run.replace(/[^\w.-]/g, "_") + ending;
+  return reply
+    .type(`${type}; charset=utf-8`)
+    .headers({ "content-disposition": `attachment; filename="${name}"`, "x-content-type-options": "nosniff" })
+    .send(text);
 }

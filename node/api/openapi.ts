@@ -133,6 +133,19 @@ const SWARM = shape("Information about the swarm", {
   timeZone: { ...TEXT, description: "The time zone of this agent, which a run with code may override" },
 });
 
+const MESSAGE = {
+  headers: list({ ...list(TEXT), description: "A name and its value" }),
+  areHeadersCut: FLAG,
+  body: shape("The start of the body", { bytes: NUMBER, text: TEXT, isCut: FLAG, omitted: TEXT }),
+};
+const EXCHANGE = shape("The headers and bodies of an example, with credentials masked", {
+  protocol: TEXT,
+  url: { ...TEXT, description: "Present if the example has only the start of the URL" },
+  httpVersion: TEXT,
+  request: shape("What was sent", MESSAGE),
+  response: shape("Absent if no response arrived", MESSAGE),
+});
+
 const PUBLISHED = shape("The published run", {
   ...RUN,
   members: NUMBER,
@@ -242,6 +255,13 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   },
   "GET /api/v1/runs/:run/plan": {
     response: { 200: shape("The plan", { plan: { description: "The plan as JSON, with its credentials masked" } }) },
+  },
+  "GET /api/v1/runs/:run/exchanges": {
+    response: {
+      200: shape("The exchanges, or with `format` a HAR file", {
+        exchanges: { ...shape("The keys are the ids of the summary's examples", {}), additionalProperties: EXCHANGE },
+      }),
+    },
   },
   "GET /api/v1/runs/:run/setup": {
     response: { 200: shape("The result of setup", { data: { description: "What setup returned, or null" } }) },

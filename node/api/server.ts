@@ -24,6 +24,7 @@ import { statusRoute } from "./console/status.ts";
 import { uploadRoutes } from "./console/uploads.ts";
 import { downloadRoute } from "./downloads.ts";
 import { eventRoutes } from "./events.ts";
+import { exchangesRoute } from "./exchanges.ts";
 import { healthRoutes } from "./health.ts";
 import { historyRoutes } from "./history.ts";
 import { messagesRoutes } from "./messages.ts";
@@ -106,6 +107,7 @@ export async function serveApi(
     eventRoutes(scope, up);
     pageRoutes(scope, up);
     downloadRoute(scope, up);
+    exchangesRoute(scope, up);
     assetRoutes(scope);
     statusRoute(scope, up, (request) => authentication?.isReadOnly(request) ?? false, locustForm !== undefined);
     if (locustForm !== undefined) locustfileRoutes(scope, locustForm);

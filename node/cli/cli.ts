@@ -32,6 +32,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   breakpoint: () => import("./commands/breakpoint.ts"),
   watch: () => import("./commands/watch.ts"),
   report: () => import("./commands/report.ts"),
+  failures: () => import("./commands/failures.ts"),
   compare: () => import("./commands/compare.ts"),
   status: () => import("./commands/status.ts"),
   console: () => import("./commands/console.ts"),

@@ -12,3 +12,8 @@ export function defaultStateDir({ env }: Io): string {
   const { XDG_STATE_HOME: stateHome = "", HOME: home } = env;
   return join(isAbsolute(stateHome) ? stateHome : join(home || homedir(), ".local", "state"), "loadswarm");
 }
+
+/** Returns the directory in which a command keeps what it knows of local runs. */
+export function chosenStateDir(io: Io): string {
+  return io.env["LOADSWARM_STATE_DIR"] || defaultStateDir(io);
+}

@@ -7,9 +7,10 @@ import type { Stopped } from "../agent/stop.ts";
 import { boundedBody } from "../common/bounded-body.ts";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
+import type { Exchanges } from "../common/exchange-schema.ts";
 import { printable } from "../common/printable.ts";
 import type { StoredSummary, Summary } from "../core/summary-type.ts";
-import { parseObject } from "../plan/syntax/is-map.ts";
+import { isMap, parseObject } from "../plan/syntax/is-map.ts";
 import { upgraded } from "../summary/upgrade.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
 import { LateError, type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
@@ -205,6 +206,13 @@ export async function fetchSummary(
   const json = await caller.call({ method: "GET", path: runPath(run) + query, isGathered: true });
   if (json["schema"] === "loadswarm.summary/1") return upgraded(json as unknown as StoredSummary);
   throw unexpectedResponse(`run ${run}: the agent's response is not a loadswarm.summary/1 document`);
+}
+
+/** Fetches the headers and bodies of a run's examples. Throws the same errors as `call`. */
+export async function fetchExchanges(caller: Caller, run: string): Promise<Exchanges> {
+  const { exchanges } = await caller.call({ method: "GET", path: `${runPath(run)}/exchanges`, isGathered: true });
+  if (isMap(exchanges)) return exchanges as Exchanges;
+  throw unexpectedResponse(`run ${run}: the agent's response has no exchanges`);
 }
 
 export type StopResponse = Stopped;

@@ -1,6 +1,7 @@
 // Formats the commands that error hints suggest. Each command repeats the swarm's address and Kubernetes context,
 // because it would otherwise act on a different swarm.
 
+import { shellWord } from "../common/shell-word.ts";
 import { PROGRAMS } from "../tools/flags.ts";
 
 /** The command-line options that select a swarm. */
@@ -12,11 +13,6 @@ export interface SwarmAddress {
   readonly tokenFile?: string | null;
   /** If the swarm ends with this command, this `up --rm` starts another with the same history. */
   readonly upText?: string | undefined;
-}
-
-/** Quotes a word for a POSIX shell if it contains special characters, as a Kubernetes context name may. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
 /** Returns the command line `loadswarm <command> <swarm address> <flags>`. */

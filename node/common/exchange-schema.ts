@@ -1,6 +1,7 @@
 // Defines the headers and bodies of a summary's examples. They stay out of the summary, which people commit.
 
 import * as v from "valibot";
+import { SUMMARY } from "./summary-schema.ts";
 
 const optional = v.exactOptional;
 
@@ -39,6 +40,16 @@ export const EXCHANGE = v.object({
 /** The keys are the ids of the examples. */
 export const EXCHANGES = v.record(v.string(), EXCHANGE);
 
+/** What `loadswarm failures --json` writes: the failures of a summary, together with their exchanges. */
+export const FAILURE_REPORT = v.object({
+  schema: v.literal("loadswarm.failures/1"),
+  ...v.pick(SUMMARY, ["run", "plan", "state", "startedAt", "failures", "slowestRequests"]).entries,
+  exchanges: EXCHANGES,
+  /** Says why `exchanges` is empty, if that is known. */
+  whyNoExchanges: optional(v.string()),
+});
+
+export type FailureReport = v.InferOutput<typeof FAILURE_REPORT>;
 export type RecordedBody = v.InferOutput<typeof BODY>;
 export type RecordedMessage = v.InferOutput<typeof MESSAGE>;
 export type RecordedExchange = v.InferOutput<typeof EXCHANGE>;

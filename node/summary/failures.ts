@@ -94,7 +94,21 @@ export function timesText(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }
 
+function withEachFailure(summary: Summary, changed: (failure: Failure) => Failure): Summary {
+  const { failures, wholeRun } = summary;
+  return {
+    ...summary,
+    ...(failures && { failures: failures.map(changed) }),
+    ...(wholeRun && { wholeRun: { ...wholeRun, failures: wholeRun.failures.map(changed) } }),
+  };
+}
+
+/** Leaves out what the target has sent. The examples stay, because they have no headers or bodies. */
 export function withoutSamples(summary: Summary): Summary {
-  if (summary.failures === undefined) return summary;
-  return { ...summary, failures: summary.failures.map(({ sample: _sample, ...failure }) => failure) };
+  return withEachFailure(summary, ({ sample: _sample, ...failure }) => failure);
+}
+
+/** Leaves out the single requests, which no comparison reads. */
+export function withoutExamples({ slowestRequests: _slowest, ...summary }: Summary): Summary {
+  return withEachFailure(summary, ({ examples: _examples, ...failure }) => failure);
 }

@@ -2,8 +2,10 @@
 
 import * as v from "valibot";
 import { LoadswarmError } from "../common/errors.ts";
+import { FAILURE_REPORT, type FailureReport } from "../common/exchange-schema.ts";
 import { STORED_SUMMARY } from "../common/summary-schema.ts";
 import type { Baseline, StoredSummary, Summary } from "../core/summary-type.ts";
+import { parseObject } from "../plan/syntax/is-map.ts";
 import { upgraded } from "./upgrade.ts";
 
 /** Stands in for a comparison that cannot be read, so that its run can still be read, but does not pass unnoticed. */
@@ -38,6 +40,19 @@ export function checkedSummary(value: unknown, file: string): Summary {
   if (field === "baseline") return checkedSummary({ ...(value as Summary), baseline: DAMAGED_BASELINE }, file);
   if (field === "schema") throw invalid(file, "it may be another tool's export, since schema is missing or invalid");
   throw invalid(file, `${v.getDotPath(issue) ?? "the top-level object"} is missing or invalid`);
+}
+
+/**
+ * Parses what `loadswarm failures --json` has written. Returns null if the text is something else.
+ * @throws LoadswarmError SUMMARY_INVALID, naming the first invalid field
+ */
+export function readFailureReport(text: string, file: string): FailureReport | null {
+  const value = parseObject(text);
+  if (value?.["schema"] !== FAILURE_REPORT.entries.schema.literal) return null;
+  const read = v.safeParse(FAILURE_REPORT, value, { abortEarly: true });
+  if (read.success) return read.output;
+  const message = `${file} is damaged: ${v.getDotPath(read.issues[0])} is missing or invalid`;
+  throw new LoadswarmError("SUMMARY_INVALID", message, "Write it again with `loadswarm failures --json FILE`.");
 }
 
 export const HOW_TO_WRITE = "Write one with `loadswarm run --json FILE` or `loadswarm report RUN --json FILE`.";

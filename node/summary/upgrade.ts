@@ -11,8 +11,9 @@ import { periodReasons } from "./judging/happened.ts";
 import { withOutcome } from "./judging/judge.ts";
 import { advised, type Reason } from "./judging/reason.ts";
 import type { Rule } from "./judging/rule.ts";
+import { debugAdvice } from "./judging/test-kind.ts";
 import { hasOnlyThrown, throwingScenarios } from "./judging/unserved.ts";
-import { DEBUG, mostlyUnanswered, untested } from "./judging/untested.ts";
+import { mostlyUnanswered, untested } from "./judging/untested.ts";
 import { baseName } from "./metrics.ts";
 
 /** Returns a summary of today as it is. */
@@ -107,7 +108,7 @@ const RULES_BEFORE_0_11: readonly Rule[] = [
     label: "finished",
     strict: true,
     find: (one) => [
-      ...(hasOnlyThrown(one) ? advised("every iteration ended with an exception", DEBUG) : untested(one)),
+      ...(hasOnlyThrown(one) ? advised("every iteration ended with an exception", debugAdvice(one)) : untested(one)),
       ...[mostlyUnanswered, allFailed, throwingScenarios].flatMap((find) => find(one)),
     ],
   },

@@ -52,6 +52,7 @@ it("the document lists every route", () => {
     "GET /api/v1/runs",
     "GET /api/v1/runs/{run}",
     "GET /api/v1/runs/{run}/download",
+    "GET /api/v1/runs/{run}/exchanges",
     "GET /api/v1/runs/{run}/logs",
     "GET /api/v1/runs/{run}/messages",
     "GET /api/v1/runs/{run}/plan",

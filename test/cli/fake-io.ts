@@ -4,6 +4,7 @@ import { Writable } from "node:stream";
 import { cli } from "../../node/cli/cli.ts";
 import type { Interrupt, Io } from "../../node/common/io.ts";
 import "../../node/tools/table.ts";
+import { PRIVATE_FOLDERS } from "../support/cli.ts";
 
 class Memory extends Writable {
   text = "";
@@ -21,7 +22,8 @@ export class FakeIo implements Io {
   readonly #listeners = new Set<(signal: Interrupt) => void>();
 
   constructor(env: Record<string, string | undefined> = {}) {
-    this.env = env;
+    // A local run keeps its failures in the state folder, which must not be the developer's.
+    this.env = "HOME" in env ? env : { XDG_STATE_HOME: PRIVATE_FOLDERS.XDG_STATE_HOME, ...env };
   }
 
   onInterrupt(listener: (signal: Interrupt) => void): () => void {

@@ -20,7 +20,10 @@ export const PRIVATE_FOLDERS = {
 };
 // A test file that is started without the runner may compile scripts in its own process.
 process.env["LOADSWARM_COMPILED_TESTS"] ??= PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS;
-process.once("exit", () => rmSync(PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS, { recursive: true, force: true }));
+process.once("exit", () => {
+  for (const folder of [PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS, PRIVATE_FOLDERS.XDG_STATE_HOME])
+    rmSync(folder, { recursive: true, force: true });
+});
 
 export interface Finished {
   readonly code: number | null;

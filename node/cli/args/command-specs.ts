@@ -27,9 +27,12 @@ import {
   CLIENT,
   ENGINE,
   JSON_FLAG,
+  KUBE_CONTEXT,
   logLevel,
   OUTPUTS,
   SECRETS_DIR,
+  TO,
+  TOKEN_FILE,
 } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH, PUSH_VOLUME } from "./push-options.ts";
@@ -116,6 +119,18 @@ export const COMMAND_SPECS = {
     summary: "show the summary of a run (default: the latest), or of a file written by --json",
     positionals: [{ name: "RUN|FILE", required: false }],
     options: [...CLIENT, ...OUTPUTS],
+  },
+  failures: {
+    summary: "show the failed and the slowest requests of a run (default: the latest) or a file",
+    positionals: [{ name: "RUN|FILE", required: false }],
+    options: [
+      { ...TO, default: null, help: "the swarm of the run (default: the runs of this machine)" },
+      TOKEN_FILE,
+      KUBE_CONTEXT,
+      flag("json", "string", "[FILE]", "write them as JSON, to stdout without a file", { bare: "-" }),
+      flag("har", "string", "[FILE]", "write them as HAR, to stdout without a file", { bare: "-" }),
+      toggle("curl", "print curl commands that repeat them"),
+    ],
   },
   compare: {
     summary: "compare two runs, or show the trend of more, oldest first",

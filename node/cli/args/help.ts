@@ -22,7 +22,7 @@ const commandGroups = (ofTools: readonly string[]): (readonly [title: string, na
   ["Run a swarm in Kubernetes", ["up", "job", "down"]],
   ["Run a swarm on your own machines", ["agent", "keygen", "plan-capacity"]],
   ["Use a swarm, which --to names", ["console", "status", "watch", "scale", "stop"]],
-  ["Look at results", ["report", "compare", "accept"]],
+  ["Look at results", ["report", "failures", "compare", "accept"]],
 ];
 
 type Commands = Readonly<Record<string, Pick<CommandSpec, "summary">>>;

@@ -2,8 +2,8 @@
 
 import { posix } from "node:path";
 import { isScalar, isSeq, parseAllDocuments, visit } from "yaml";
-import { shellWord } from "../../client/command-text.ts";
 import { usageError } from "../../common/errors.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import { ofPackedTables } from "../../engine/recording/credentials.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { filesOf } from "../../loader/files/plan-files.ts";

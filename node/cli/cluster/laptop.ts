@@ -1,7 +1,7 @@
 // Recognises clusters that run on the user's own machine, such as kind and minikube, by their kubectl context name.
 
-import { shellWord } from "../../client/command-text.ts";
 import type { Place } from "../../client/kubernetes/failures.ts";
+import { shellWord } from "../../common/shell-word.ts";
 
 /** Lets three agents fit on a two-core laptop where Kubernetes reserves one core. Each agent may burst to a core. */
 export const LAPTOP_SIZE = { millicores: 250, memoryMiB: 768 };

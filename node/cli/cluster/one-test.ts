@@ -2,12 +2,12 @@
 
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
-import { shellWord } from "../../client/command-text.ts";
 import type { Directory } from "../../client/endpoint.ts";
 import { kubectlText, loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { TargetGuard } from "../../net/guard.ts";

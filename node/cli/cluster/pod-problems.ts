@@ -1,8 +1,8 @@
 // Says in the user's terms why the pods of a swarm do not come up.
 
-import { shellWord } from "../../client/command-text.ts";
 import { kubectlText, type Place } from "../../client/kubernetes/failures.ts";
 import { nodeLabelsOf, type Workload } from "../../client/kubernetes/pods.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { isOnLaptop, loadImageText } from "./laptop.ts";
 import { conditionOf, type Fields, type KubeObject, PACKAGE } from "./objects.ts";

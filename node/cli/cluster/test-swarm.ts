@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchRuns } from "../../client/client.ts";
-import { commandText, shellWord } from "../../client/command-text.ts";
+import { commandText } from "../../client/command-text.ts";
 import { type Directory, NoAgentsError } from "../../client/endpoint.ts";
 import { FailoverClient } from "../../client/failover.ts";
 import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
@@ -13,6 +13,7 @@ import { jobDeletion } from "../../client/kubernetes/test-job.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { isForever } from "../../plan/syntax/forever.ts";

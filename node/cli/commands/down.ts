@@ -1,7 +1,6 @@
 // `loadswarm down` removes what `up` has made in a Kubernetes namespace, with or without --rm, and nothing else.
 
 import { fetchRuns } from "../../client/client.ts";
-import { shellWord } from "../../client/command-text.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
@@ -9,6 +8,7 @@ import { AGENT_LABEL, OWNER_ANNOTATION, testSwarmOf, whyNotReady } from "../../c
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import { activeRuns, runText, stopRuns } from "../cluster/active-runs.ts";
 import { untilInterrupted } from "../cluster/interruption.ts";
 import { namespaceOf } from "../cluster/names.ts";

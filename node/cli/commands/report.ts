@@ -2,9 +2,9 @@
 
 import { fetchSummary } from "../../client/client.ts";
 import { EXIT } from "../../common/errors.ts";
-import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { allSwarms, findRuns, type Swarm } from "../follow/all-swarms.ts";
+import { swarmWith } from "../follow/all-swarms.ts";
+import { failuresCommand } from "../follow/later-failures.ts";
 import { isFile, summaryOf } from "../follow/summary-source.ts";
 import { clientOf, latestRun } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -15,21 +15,14 @@ import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {
   checkOutputs(values, [...positionals, ...inputFiles(values)], io);
   const [name] = positionals;
-  const fromSwarm = async (): Promise<Summary> => {
-    const { client } = await choose(await allSwarms(values, io), name, io);
-    return fetchSummary(client, name ?? (await latestRun(client, true)).run);
-  };
-  const summary = await (name !== undefined && isFile(name)
-    ? summaryOf(name, () => clientOf(values, io))
-    : fromSwarm());
-  await writeOutputs(summary, { ...values, keepsVerdict: true }, io);
+  const write = (summary: Summary, command: string | undefined): Promise<void> =>
+    writeOutputs(summary, { ...values, keepsVerdict: true, failuresCommand: command }, io);
+  if (name !== undefined && isFile(name)) {
+    await write(await summaryOf(name, () => clientOf(values, io)), name === "-" ? undefined : failuresCommand(name));
+  } else {
+    const { client } = await swarmWith(name, values, io);
+    const run = name ?? (await latestRun(client, true)).run;
+    await write(await fetchSummary(client, run), failuresCommand(run, client.address));
+  }
   return EXIT.pass;
-}
-
-/** Returns the swarm that has the run `wanted`, or else the run that started last. */
-async function choose(swarms: readonly Swarm[], wanted: string | undefined, io: Io): Promise<Swarm> {
-  if (swarms.length === 1) return swarms[0]!;
-  const found = await findRuns(swarms, wanted, true, (text) => io.stderr.write(`${text}\n`));
-  found.sort((a, b) => (b.run.startsAt ?? "").localeCompare(a.run.startsAt ?? ""));
-  return found[0]?.swarm ?? swarms[0]!;
 }

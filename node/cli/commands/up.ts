@@ -1,12 +1,12 @@
 // `loadswarm up` starts a swarm in a Kubernetes namespace, or changes the one that it has started there.
 
-import { shellWord } from "../../client/command-text.ts";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { newTestSwarmName } from "../../client/kubernetes/pods.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
+import { shellWord } from "../../common/shell-word.ts";
 import { measuredRun } from "../capacity/measured.ts";
 import { activeRuns, runText } from "../cluster/active-runs.ts";
 import { fitAgents, type Room, sizeInPatch } from "../cluster/agent-size.ts";

@@ -11,6 +11,7 @@ import type { Check, Plan, RequestStep, Step } from "../../plan/types.ts";
 import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { counted } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
+import type { TestKind } from "../../summary/judging/test-kind.ts";
 import type { Style } from "./body-lines.ts";
 import { checkLine, shortened } from "./check-line.ts";
 import { requestLines, responseLines, timingsOf } from "./exchange-lines.ts";
@@ -36,6 +37,7 @@ export class Transcript implements Observer {
   readonly #write: (text: string) => void;
   readonly #style: Style;
   readonly #tallies = { request: newTally(), check: newTally(), capture: newTally() };
+  readonly #test: TestKind;
   /** The plan's request steps, by name. Empty for a script. */
   readonly #planned: ReadonlyMap<string, RequestStep>;
   /** The steps of the current scenario, setup or teardown. Null unless every step runs exactly once and in order. */
@@ -55,6 +57,7 @@ export class Transcript implements Observer {
   constructor(write: (text: string) => void, style: Style, plan: Plan) {
     this.#write = write;
     this.#style = style;
+    this.#test = plan.hasCode ? "script" : "plan";
     this.#planned = new Map(allRequestsOf(plan).map(({ step }) => [step.name, step]));
   }
 
@@ -231,7 +234,7 @@ export class Transcript implements Observer {
   }
 
   #failureLines({ step }: Begun, kind: string, status: number, reason: string): string[] {
-    const hint = hintFor({ kind, status, reason });
+    const hint = hintFor({ kind, status, reason }, undefined, this.#test);
     // For gRPC, omit the equivalent HTTP status, because `reason` starts with the more precise gRPC code.
     const unexpected = step.protocol === "grpc" ? "unexpected code" : `unexpected status ${status}`;
     const what = kind === "status" ? unexpected : `error ${kind}`;

@@ -73,6 +73,15 @@ export async function findRuns(
   return found;
 }
 
+/** Returns the swarm that has the run `wanted`, or else the run that started last. */
+export async function swarmWith(wanted: string | undefined, values: ClientValues, io: IoWithSwarm): Promise<Swarm> {
+  const swarms = await allSwarms(values, io);
+  if (swarms.length === 1) return swarms[0]!;
+  const found = await findRuns(swarms, wanted, true, (text) => io.stderr.write(`${text}\n`));
+  found.sort((a, b) => (b.run.startsAt ?? "").localeCompare(a.run.startsAt ?? ""));
+  return found[0]?.swarm ?? swarms[0]!;
+}
+
 export function swarmText({ to, owner }: Swarm): string {
   return `the swarm ${to}${owner === undefined ? "" : ` of ${owner}`}`;
 }

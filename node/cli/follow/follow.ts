@@ -24,6 +24,7 @@ import { type ConclusionOptions, concluded, exitCodeFor, type VerdictKeeper } fr
 import { type DifferenceOptions, Differences } from "./differences.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
+import { type ExchangeSource, laterFailuresCommand } from "./later-failures.ts";
 import type { MessageSource } from "./messages.ts";
 import type { ObserveOptions, Observing } from "./observe.ts";
 import { type LogPage, logPrinter, RepeatedErrors } from "./script-log.ts";
@@ -41,7 +42,7 @@ const ROWS_PER_POLL = 2000;
 const MAX_POLL_INTERVALS = 5;
 
 /** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
-export interface RunSource extends VerdictKeeper {
+export interface RunSource extends VerdictKeeper, ExchangeSource {
   readonly run: string;
   /** The name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;
@@ -118,11 +119,11 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
   const baselines = isCompared ? await (await import("./baselines.ts")).baselinesOf(options, io) : null;
   const observe = options.observe?.length ? await (await import("./observe.ts")).observerOf(options, io) : null;
   const progress = await progressOf(options, text, io);
-  const write = (summary: Summary, hasText = true, error?: LoadswarmError): Promise<void> => {
+  const write = (summary: Summary, hasText = true, error?: LoadswarmError, failuresCommand?: string): Promise<void> => {
     const shown = error === undefined ? summary : failedBy(summary, [error.message], error.exitCode);
     baselines?.keep?.(shown);
     if (!hasText || options["summary-mode"] === "disabled") warnOfBaseline(shown, io);
-    return writeOutputs(shown, { ...options, hasText, followsProgress: true }, io);
+    return writeOutputs(shown, { ...options, hasText, followsProgress: true, failuresCommand }, io);
   };
   const finish = async (source: RunSource, onInterrupt = options.onInterrupt): Promise<number> => {
     let known = source.plan === undefined ? null : emptySummary(source.run, source.plan);
@@ -174,7 +175,8 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     } finally {
       const summary = await concluded({ ...differences.addTo(end, true), ...comparison }, end, source, options, io);
       code = exitCodeFor(summary, options, io);
-      await write(summary, !isReplaced || summary.differences !== undefined, failure);
+      const later = await laterFailuresCommand(summary, source, !options["no-samples"], io);
+      await write(summary, !isReplaced || summary.differences !== undefined, failure, later);
       baselines?.advise?.(summary);
     }
     return code;

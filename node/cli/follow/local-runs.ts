@@ -9,10 +9,10 @@ import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { LastRuns } from "../../summary/comparing/last-runs.ts";
 import { checkAcceptable } from "../../summary/comparing/run-figures.ts";
-import { withoutSamples } from "../../summary/failures.ts";
+import { withoutExamples, withoutSamples } from "../../summary/failures.ts";
 import { readSummary } from "../../summary/read.ts";
 import { checkWritable, destinationOf, writeAtomically } from "../output/atomic-file.ts";
-import { defaultStateDir } from "../state-dir.ts";
+import { chosenStateDir } from "../state-dir.ts";
 import { warn } from "../warnings.ts";
 
 /** Tests and loads that share a name have at most this many runs in all, so that those no longer in use are removed. */
@@ -69,7 +69,7 @@ export class LocalRuns {
     try {
       mkdirSync(folder, { recursive: true });
       const file = join(folder, `${summary.startedAt?.replace(/\W/g, "")}.json`);
-      writeAtomically(destinationOf(file), JSON.stringify(withoutSamples(summary)));
+      writeAtomically(destinationOf(file), JSON.stringify(withoutExamples(withoutSamples(summary))));
       const last = new LastRuns(summary);
       for (const [i, one] of runsIn(folder, () => {})
         .reverse()
@@ -87,7 +87,7 @@ export class LocalRuns {
 }
 
 function rootOf(io: Io): string {
-  return join(io.env["LOADSWARM_STATE_DIR"] || defaultStateDir(io), "baselines");
+  return join(chosenStateDir(io), "baselines");
 }
 
 /** Returns the runs in a folder that can be read, the oldest first. */

@@ -23,7 +23,8 @@ export function isFile(name: string): boolean {
   return name === "-" || name.includes("/") || name.endsWith(".json") || existsSync(name);
 }
 
-function textOf(file: string): string {
+/** Reads the file that should hold a summary. @throws LoadswarmError SUMMARY_INVALID */
+export function textOf(file: string): string {
   const hint = `Give the id of a run, or a summary. ${HOW_TO_WRITE}`;
   let text: string | null;
   try {

@@ -8,6 +8,7 @@ import type { RunView } from "../../agent/run-view.ts";
 import {
   type Call,
   call,
+  fetchExchanges,
   fetchMembers,
   fetchRuns,
   fetchSummary,
@@ -127,6 +128,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       const data = String(text).slice('{"data":'.length, -1);
       return data === "null" ? null : data;
     },
+    exchanges: () => fetchExchanges({ call: askAny }, run),
     isOutOfReach: () => client.isOutOfReach,
     async summary(tablesAtSeconds) {
       const summary = await nextSummary(tablesAtSeconds).catch(async (error: unknown) => {

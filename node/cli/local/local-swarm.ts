@@ -82,6 +82,7 @@ function localSource(agent: Agent, run: string): RunSource {
     summary: followingSeries((...known) => agent.results.summary(run, ...known)),
     logs: (after) => agent.results.logs(run, after),
     setupData: () => agent.results.setupData(run),
+    exchanges: () => agent.results.exchanges(run),
     samples: { members, read: (...which) => agent.samples.read(run, ...which) },
     messages: {
       members,

@@ -23,7 +23,7 @@ interface OutputFiles {
 }
 
 /** The options have the names of their flags, so that a command can pass on its parsed values. */
-export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCells"> {
+export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCells" | "failuresCommand"> {
   readonly "no-samples"?: boolean;
   readonly "all-steps"?: boolean;
   readonly "summary-mode"?: string;
@@ -53,7 +53,12 @@ function requested(options: OutputOptions): (OutputFile & { format: keyof Output
  * @throws LoadswarmError USAGE if several outputs use stdout
  */
 export function textStream(options: OutputOptions, io: Io): Io["stdout"] {
-  const onStdout = requested(options).filter(({ file }) => standardStream(file, io) === io.stdout).length;
+  return streamBeside(requested(options), io);
+}
+
+/** Works like `textStream` for any files. */
+export function streamBeside(outputs: readonly OutputFile[], io: Io): Io["stdout"] {
+  const onStdout = outputs.filter(({ file }) => standardStream(file, io) === io.stdout).length;
   if (onStdout > 1) {
     throw usageError("only one output can go to stdout", "Give each of the others a file of its own.");
   }
@@ -88,7 +93,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const ofRun = options["no-samples"] ? withoutSamples(whole) : whole;
   let summary = ofRun;
   const { NOTED_TOPICS, reasonsText, summaryText, supplementText } = await import("../../summary/rendering/text.ts");
-  const listsAll = options["all-steps"] ?? false;
+  const { "all-steps": listsAll = false, failuresCommand } = options;
   const text = textStream(options, io);
   const outputs = requested(options).map(({ format, ...output }) => ({
     ...output,
@@ -105,6 +110,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     const lines = summaryText(summary, {
       colour,
       listsAll,
+      failuresCommand,
       trendCells: options.trendCells,
       mode: mode === "full" ? mode : "compact",
     });
@@ -116,7 +122,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     if (options.hasText === false && mode !== "disabled") {
       // Add the tables of zones and traces, which other tools' summaries lack. Use stderr if stdout may be parsed.
       const stream = options.endsWithVerdict ? text : io.stderr;
-      const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll });
+      const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll, failuresCommand });
       if (table !== "") unguarded(stream).write(`\n${table}`);
     }
     // If no text summary shows the reasons for the exit code, print them to stderr.

@@ -1,7 +1,8 @@
 // Converts kubectl's error output into one error that names the cause and the remedy.
 
 import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
-import { commandText, shellWord } from "../command-text.ts";
+import { shellWord } from "../../common/shell-word.ts";
+import { commandText } from "../command-text.ts";
 
 /** The namespace and context in which kubectl ran, for use in messages. */
 export interface Place {

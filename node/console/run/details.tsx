@@ -4,28 +4,48 @@ import { Fragment, type VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import { traceUrlOf } from "../../common/trace-link.ts";
 import type { Failure, SlowRequest, Summary, ThresholdResult, Trend } from "../../core/summary-type.ts";
+import { commonText, spanText } from "../../summary/examples.ts";
 import { causeOf, sampleOf } from "../../summary/failures.ts";
 import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
 import { measuredText, metricTablesOf, trendValue } from "../../summary/metrics.ts";
 import { rowName } from "../../summary/selection.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../../summary/state.ts";
-import { heading, number } from "../../summary/words.ts";
+import { heading, number, sentence } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
 import { type Column, figures, Table } from "../base/table.tsx";
+import { OpenableExample, type RunAccess, SlowestRequests } from "./examples.tsx";
 
 const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
 const nameOf = ({ name }: { name: string }): string => name;
 
-export function Failures({ summary }: { summary: Summary }): VNode {
+export function Failures({ summary, access }: { summary: Summary; access: RunAccess }): VNode {
+  return (
+    <>
+      <FailureTable summary={summary} access={access} />
+      <SlowestRequests summary={summary} access={access} />
+    </>
+  );
+}
+
+function FailureTable({ summary, access }: { summary: Summary; access: RunAccess }): VNode {
   const { failures = [], traceLink } = summary;
   if (failures.length === 0) return <Empty>Nothing has failed.</Empty>;
   const explained = (failure: Failure) => (
     <>
       <span class="bad">{causeOf(failure)}</span>
+      {commonText(failure) !== null && (
+        <p>
+          <strong>{sentence(commonText(failure)!)}</strong>
+        </p>
+      )}
+      {spanText(failure) !== null && <p class="faint">{sentence(spanText(failure)!)}</p>}
       {sampleOf(failure) !== null && <code class="sample">{sampleOf(failure)}</code>}
       {failure.traceId !== undefined && <p>trace {traceOf(traceLink, failure.traceId)}</p>}
       {hintFor(failure, summary) !== null && <p class="faint">{hintFor(failure, summary)}</p>}
+      {failure.examples?.map((example) => (
+        <OpenableExample key={example.id} example={example} access={access} />
+      ))}
     </>
   );
   return (

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { PART_COLUMNS, type PartRow, partTables } from "../../summary/judging/outliers.ts";
+import { type PartColumn, type PartRow, partTables } from "../../summary/judging/outliers.ts";
 import { heading } from "../../summary/words.ts";
 import { Table } from "../base/table.tsx";
 
@@ -21,16 +21,19 @@ function named({ label, finding }: PartRow): VNode {
 }
 
 export function Outliers({ summary }: { summary: Summary }): VNode {
-  const figures = PART_COLUMNS.map(({ title, value, text }) => ({ title: heading(title), value, cell: text }));
+  const figureOf = ({ title, value, text }: PartColumn) => ({ title: heading(title), value, cell: text });
   return (
     <>
-      {partTables(summary).map(({ title, noun, rows }) => (
+      {partTables(summary).map(({ title, noun, rows, columns }) => (
         <Table<PartRow>
           key={title}
           title={title}
           rows={rows}
           keyOf={({ label }) => label}
-          columns={[{ title: heading(noun), kind: "wide", value: ({ label }) => label, cell: named }, ...figures]}
+          columns={[
+            { title: heading(noun), kind: "wide", value: ({ label }) => label, cell: named },
+            ...columns.map(figureOf),
+          ]}
         />
       ))}
     </>

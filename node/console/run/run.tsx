@@ -4,6 +4,7 @@ import { h, type VNode } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import type { Status } from "../../common/console-api.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { commonClause } from "../../summary/examples.ts";
 import { causeOf, mainRequestFailure, otherFailuresOf } from "../../summary/failures.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { partTables } from "../../summary/judging/outliers.ts";
@@ -18,6 +19,7 @@ import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
 import { selectZones } from "../../summary/rendering/zones.ts";
 import { rowName } from "../../summary/selection.ts";
+import { withSameCause } from "../../summary/shared-causes.ts";
 import { hasEnded, hasSequence, isFailing } from "../../summary/state.ts";
 import { clock, dateText, heading, number, sentence } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
@@ -54,6 +56,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const failuresLink = tab === "failures" ? null : linkTo("runs", run, "failures");
   const account = <Account summary={summary} failuresLink={failuresLink} />;
   const { baseline, targets = [] } = summary;
+  const access = { run, isReadOnly: status.readOnly };
   const crossed = summary.thresholds.filter(isFailing).length;
   const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
@@ -66,12 +69,12 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     ["Baseline", baseline?.changes && <Changes {...baseline} targets={targets} />, baseline?.worse.length ?? 0],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Instances", parts.length > 0 ? <Outliers summary={summary} /> : undefined, uneven],
-    ["Failures", <Failures summary={summary} />, failureCountText(summary)],
+    ["Failures", <Failures summary={summary} access={access} />, failureCountText(summary)],
     ["Traces", summary.slowest && <Slowest summary={summary} />],
     ["Checks", <Checks summary={summary} />, unmet],
     ["Metrics", <Metrics summary={summary} />],
     ["Logs", summary.hasCode || followsK6(summary) ? <Logs run={run} /> : undefined],
-    ["Download", <Downloads run={run} summary={summary} />],
+    ["Download", <Downloads {...access} summary={summary} />],
   ];
   const offered = views.filter(([, view]) => view !== undefined);
   const [current, view] = offered.find(([name]) => name.toLowerCase() === tab) ?? offered[0]!;
@@ -194,6 +197,7 @@ function Account({ summary, failuresLink }: { summary: Summary; failuresLink: st
       {failure !== undefined && (
         <Notice tone="warn">
           Most failures: <a href={failuresLink!}>{causeOf(failure)}</a> at {rowName(failure.name, summary)}
+          {commonClause(withSameCause(failure, summary.failures))}
         </Notice>
       )}
       <Facts summary={summary} />

@@ -2,11 +2,12 @@
 
 import type { Baseline, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, figureName, sizeText } from "../change-view.ts";
+import { commonClause } from "../examples.ts";
 import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { briefName, endpointText } from "../periods.ts";
-import { rootOf, variableOf } from "../shared-causes.ts";
+import { rootOf, variableOf, withSameCause } from "../shared-causes.ts";
 import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
 import { advised, MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
@@ -60,14 +61,18 @@ export function failedRequests(summary: Summary): Reason[] {
   if (requests.failed === 0) return [];
   const share = `${requests.failed} of ${counted(requests.total, nounOf(summary))}`;
   const timeouts = errorCount(summary, "timeout");
-  if (timeouts >= requests.failed) return plain(`the target did not answer ${share}`);
+  if (timeouts >= requests.failed) {
+    const shared = commonClause(failures.filter(({ kind }) => kind === "timeout"));
+    return plain(`the target did not answer ${share}${shared}`);
+  }
   const first = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
   const top = first && rootOf(first, failures);
+  const shared = commonClause(withSameCause(top, failures));
   if (top?.kind === "missing_capture") {
-    const text = `${top.name} did not capture ${top.reason}, so ${share} failed`;
-    return [{ text, brief: `${top.name} did not capture ${variableOf(top)}` }];
+    const text = `${top.name} did not capture ${top.reason}, so ${share} failed${shared}`;
+    return [{ text, brief: `${top.name} did not capture ${variableOf(top)}${shared}` }];
   }
-  const text = `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`;
+  const text = `${share} failed${top ? `, most often with ${causeOf(top)}${shared}` : ""}`;
   return [{ text, brief: text.length > MAX_QUOTED_CHARS ? `${share} failed` : text, clause: `${share} failed` }];
 }
 
@@ -77,7 +82,12 @@ export function failedCalls(summary: Summary): Reason[] {
   const rate = summary.metrics["call_failed"];
   if (first === undefined || rate?.type !== "rate") return [];
   const brief = `${rate.passes} of ${counted(rate.passes + rate.fails, "call")} failed`;
-  return [{ text: `${brief}, most often with error "${first.reason}"`, brief }];
+  return [
+    {
+      text: `${brief}, most often with error "${first.reason}"${commonClause(withSameCause(first, summary.failures))}`,
+      brief,
+    },
+  ];
 }
 
 /** Names the check that has failed most, with its step. Checks that a crossed threshold names come first. */
@@ -94,6 +104,11 @@ export function failedChecks(summary: Summary): Reason[] {
   const [step, ...others] = new Set(steps.map((one) => one.name));
   const where = step === undefined ? "" : ` ${others.length > 0 ? "most often " : ""}at ${endpointText(step, summary)}`;
   const more = failed.length > 1 ? `, and ${counted(failed.length - 1, "other check")} failed` : "";
-  const text = `the check "${briefName(name)}" failed ${timesText(fails)}${where}${more}`;
+  // A plan's check has its step's name before its own.
+  const own = (summary.failures ?? []).filter(
+    (one) => one.kind === "check" && [one.reason, `${one.name}: ${one.reason}`].includes(name),
+  );
+  const shared = commonClause(own);
+  const text = `the check "${briefName(name)}" failed ${timesText(fails)}${where}${shared}${more}`;
   return [{ text, brief: text, clause: `${counted(failed.length, "check")} failed` }];
 }

@@ -9,7 +9,7 @@ import { baselineClause, failedCalls, failedChecks, failedRequests } from "./cau
 import { HAPPENED, periodReasons } from "./happened.ts";
 import { littleHeldBack } from "./held-back.ts";
 import { shortfallsOf } from "./missing-load.ts";
-import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
+import { agentAdvice, agentRows, instanceRows, outlierTexts } from "./outliers.ts";
 import { bursts, inflatedTimings, inflation } from "./own-delay.ts";
 import { plain } from "./reason.ts";
 import { type HarmlessRule, type OfSummary, onlyIf } from "./rule.ts";
@@ -282,12 +282,12 @@ const OF_THE_RESULTS: readonly HarmlessRule[] = [
       "An instance of the target [stands out](where.md#who-stands-out).",
       "The thresholds cover all.",
     ],
-    (one) => outlierTexts(instanceRows(one), "check that instance of the target"),
+    (one) => outlierTexts(instanceRows(one), () => "check that instance of the target"),
     "an instance of the target is slow or failing",
   ),
   warns(
     ["uneven agent", "An agent stands out.", "The thresholds cover all."],
-    (one) => outlierTexts(agentRows(one), "check that agent's machine and network"),
+    (one) => outlierTexts(agentRows(one), (row) => agentAdvice(row, one)),
     "one agent's results differ from the others'",
   ),
   warns(

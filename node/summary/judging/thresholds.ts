@@ -75,15 +75,22 @@ function adviceFor(selector: string): string {
   return `check ${selector.includes("{") ? "its tags, and " : ""}that a healthy run reaches what adds to it`;
 }
 
+const isTime = (name: string): boolean => REQUEST_TIME.test(name) || name.endsWith("_duration");
+
 function subjectsOf({ metric, isCondition }: ThresholdResult): Subject[] {
   if (isCondition) return ["failures", "unknown"];
   const name = baseName(metric);
   if (name === "checks") return ["checks"];
   if (name === "iteration_failed") return ["failures", "checks"];
   if (/^(?:http_req|call)_failed$/.test(name)) return ["failures"];
-  if (REQUEST_TIME.test(name) || name.endsWith("_duration")) return ["times"];
+  if (isTime(name)) return ["times"];
   // Nothing says what a count or a metric of the test's own depends on, unless it selects responses by their status.
   return /[{,](?:status|expected_response):/.test(metric) ? ["failures", "unknown"] : ["times", "unknown"];
+}
+
+/** Tells whether a threshold on a duration was crossed, also one that only warns. */
+export function hasCrossedDuration({ thresholds }: Summary): boolean {
+  return thresholds.some((one) => !one.ok && !one.isCondition && isTime(baseName(one.metric)));
 }
 
 function reasonsOf(crossed: readonly ThresholdResult[], noun: string, summary: Summary): Reason[] {

@@ -2,13 +2,15 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { commonClause } from "../examples.ts";
 import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { briefName } from "../periods.ts";
+import { withSameCause } from "../shared-causes.ts";
 import { measuredIterations } from "../warm-up.ts";
 import { attemptsOf, countOfKinds, hasThresholdOn, scenarioOf, selectorsOn, uncountedOf } from "./counts.ts";
 import { advised, type Reason } from "./reason.ts";
-import { DEBUG } from "./untested.ts";
+import { debugAdvice } from "./test-kind.ts";
 import * as warnings from "./warnings.ts";
 
 /** This agrees with the default thresholds. A higher value would let a run pass with more of these failures. */
@@ -26,7 +28,7 @@ export function endedIterations(summary: Summary): Reason[] {
   const selectors = selectorsOn(summary, "iteration_failed");
   if (failedIterations === undefined || selectors.map(scenarioOf).includes(undefined)) return [];
   if (selectors.length === 0 && hasOnlyThrown(summary))
-    return advised("every iteration ended with an exception", DEBUG);
+    return advised("every iteration ended with an exception", debugAdvice(summary));
   // A failed request or check may end its iteration, and the thresholds have judged those.
   const judged = Object.values(checks).reduce((sum, { fails }) => sum + fails, requests.failed);
   const { exception, failed } = failedIterations;
@@ -39,8 +41,10 @@ export function endedIterations(summary: Summary): Reason[] {
   const kind = 2 * exception >= count ? "exception" : "iteration_failed";
   const top = failures.find((one) => one.kind === kind);
   const what = `${count} of ${counted(all, "iteration")} ended ${count === exception ? "with an exception" : "early"}`;
-  const brief = top === undefined ? what : `${what}, most often in ${briefName(top.name)}: ${briefName(top.reason)}`;
-  return [{ text: `${what}${top ? `, most often with ${causeOf(top)}` : ""}; ${TO_ALLOW}`, brief }];
+  const shared = commonClause(withSameCause(top, failures));
+  const brief =
+    top === undefined ? what : `${what}, most often in ${briefName(top.name)}: ${briefName(top.reason)}${shared}`;
+  return [{ text: `${what}${top ? `, most often with ${causeOf(top)}${shared}` : ""}; ${TO_ALLOW}`, brief }];
 }
 
 /** A small scenario that never works is under 1 % of the iterations, but what it was to test has not been tested. */
@@ -52,7 +56,7 @@ export function throwingScenarios(summary: Summary): Reason[] {
     .filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed))
     .map(([name]) => `the scenario ${name}`);
   return (selected.length === 0 ? (summary.throwingFlows ?? names) : names).flatMap((text) =>
-    advised(`every iteration of ${printable(text)} ended with an exception`, DEBUG),
+    advised(`every iteration of ${printable(text)} ended with an exception`, debugAdvice(summary)),
   );
 }
 
@@ -61,7 +65,8 @@ export function uncountedFailures(summary: Summary): Reason[] {
   const top = summary.failures?.find(
     ({ kind }) => kind === "status" || summary.errors.some((one) => one.kind === kind),
   );
-  const cause = top === undefined ? "" : `, most often with ${briefName(causeOf(top))}`;
+  const shared = commonClause(withSameCause(top, summary.failures));
+  const cause = top === undefined ? "" : `, most often with ${briefName(causeOf(top))}${shared}`;
   const brief = `gRPC calls, streams or WebSockets failed ${timesText(count)}${cause}`;
   return isUnjudged(count, summary) ? warnings.uncountedFailures(summary).map((text) => ({ text, brief })) : [];
 }

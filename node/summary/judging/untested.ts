@@ -11,8 +11,8 @@ import { measuredPoints } from "../warm-up.ts";
 import { failedRequests } from "./causes.ts";
 import { attemptsOf } from "./counts.ts";
 import { advised, plain, type Reason } from "./reason.ts";
+import { debugAdvice } from "./test-kind.ts";
 
-export const DEBUG = "`loadswarm debug` shows one iteration step by step";
 const CHECK_TARGET = "check that the target runs, and that the agents can reach it";
 
 const NO_REQUEST = "no request was sent";
@@ -46,7 +46,7 @@ export function untested(summary: Summary): Reason[] {
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
   if (sent > 0) return advised(`the target did not answer any of ${counted(sent, nounOf(summary))}`, CHECK_TARGET);
   const isStuck = iterations.started > 0 && iterations.completed === 0;
-  return isStuck ? advised("no request or iteration ever ended", DEBUG) : plain(NO_REQUEST);
+  return isStuck ? advised("no request or iteration ever ended", debugAdvice(summary)) : plain(NO_REQUEST);
 }
 
 /** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no dropped iteration shows that. */

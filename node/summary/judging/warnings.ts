@@ -17,6 +17,7 @@ import { attemptsOf, countOfKinds, uncountedOf } from "./counts.ts";
 import { isHeldUpByTarget } from "./happened.ts";
 import { droppedByPlan } from "./missing-load.ts";
 import { advised, type Reason } from "./reason.ts";
+import { debugAdvice, testKindOf } from "./test-kind.ts";
 
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
@@ -135,9 +136,8 @@ export function sharedPackages({ packages }: Summary): Reason[] {
 export function errorEvents(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "error_event");
   if (count === 0) return [];
-  return [
-    `streams sent ${counted(count, "event")} of the type error; check the target's logs, or if a step of a plan expects one, give it until: { event: error }`,
-  ];
+  const orElse = testKindOf(summary) === "plan" ? ", or if a step expects one, give it until: { event: error }" : "";
+  return [`streams sent ${counted(count, "event")} of the type error; check the target's logs${orElse}`];
 }
 
 export function absentHeader(summary: Summary): string[] {
@@ -225,12 +225,13 @@ export function unreportedResults({ unreported = [] }: Summary): string[] {
 }
 
 /** Skips iterations that ended because a table ran out, which `missingLoad` reports. */
-export function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
+export function failedIterations(summary: Summary): string[] {
+  const {
+    failedIterations,
+    iterations: { started },
+  } = summary;
   const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
-  return counts.map(
-    ([why, count]) =>
-      `${count} of ${started} were ended by ${why}; \`loadswarm debug\` shows one iteration step by step`,
-  );
+  return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}; ${debugAdvice(summary)}`);
 }
 
 export function unsentVariables({ unsentVariables: names = [], differences = [] }: Summary): string[] {
@@ -304,11 +305,16 @@ export function ownExitCode({ exitCodeOfTest: exitCode }: Summary): Reason[] {
   return exitCode === undefined ? [] : [{ text, brief: text, exitCode }];
 }
 
-export function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {
+export function noSuccess(summary: Summary): string[] {
+  const {
+    state,
+    steps,
+    requests: { total, failed, unanswered },
+  } = summary;
   const isOnlyInterrupted = total === 0 && (state === "stopped" || state === "aborted");
   if (total + unanswered === 0 || failed < total || isOnlyInterrupted) return [];
   return [
-    `every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}; \`loadswarm debug\` shows a request and its response`,
+    `every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}; ${debugAdvice(summary, "a request and its response")}`,
   ];
 }
 

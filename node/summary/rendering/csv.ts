@@ -4,6 +4,7 @@ import { withoutFormula } from "../../common/csv-formula.ts";
 import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
 import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
+import { briefFacts, commonText } from "../examples.ts";
 import { durationsOfRun, protocolOf, trendOf } from "../metrics.ts";
 import { queriedAt, queryNamesIn } from "../queried.ts";
 import { measuredSeconds } from "../warm-up.ts";
@@ -73,8 +74,12 @@ export function seriesCsv({ series }: Summary): string {
 
 export function failuresCsv({ failures = [] }: Summary): string {
   return linesOf([
-    ["Name", "Kind", "Status", "Reason", "Count", "Sample"],
-    ...failures.map(({ name, kind, status, reason, count, sample }) => [name, kind, status, reason, count, sample]),
+    ["Name", "Kind", "Status", "Reason", "Count", "Sample", "First", "Last", "In common", "First example"],
+    ...failures.map((failure) => {
+      const { name, kind, status, reason, count, sample, firstAt, lastAt, examples: [first] = [] } = failure;
+      const example = first && briefFacts(first, {}).join(", ");
+      return [name, kind, status, reason, count, sample, firstAt, lastAt, commonText(failure) ?? "", example];
+    }),
   ]);
 }
 

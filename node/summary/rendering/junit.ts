@@ -3,13 +3,15 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { changeText } from "../change-view.ts";
-import { causeOf, onOneLine, sampleOf, timesText } from "../failures.ts";
+import { briefFacts, countText, spanText } from "../examples.ts";
+import { causeOf, onOneLine, sampleOf } from "../failures.ts";
 import { type Warning, warningsOf, warningText } from "../judging/findings.ts";
 import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor, explained, hintFor } from "../judging/hints.ts";
 import { judgementOf } from "../judging/judge.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { CLAIMS } from "../judging/rule.ts";
+import { testKindOf } from "../judging/test-kind.ts";
 import { escaped } from "../markup.ts";
 import { measuredText, phasesOf } from "../metrics.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
@@ -158,7 +160,15 @@ function captureCases({ failedCaptures = {} }: Summary): Case[] {
 function failureCases(summary: Summary): Case[] {
   return (summary.failures ?? []).map((failure) => {
     const hint = hintFor(failure, summary);
-    const parts = [`failed ${timesText(failure.count)}`, sampleOf(failure), hint && `hint: ${hint}`];
+    const [first] = failure.examples ?? [];
+    const example = first && `first: ${briefFacts(first, summary).join(", ")}`;
+    const parts = [
+      `failed ${countText(failure)}`,
+      spanText(failure),
+      example,
+      sampleOf(failure),
+      hint && `hint: ${hint}`,
+    ];
     return { name: `${failure.name}: ${causeOf(failure)}`, failure: null, skipped: parts.filter(Boolean).join("; ") };
   });
 }
@@ -166,12 +176,12 @@ function failureCases(summary: Summary): Case[] {
 /** Returns the notes that belong to no test case. They go into the `system-out` element. */
 function notesOf(summary: Summary, warnings: readonly Warning[]): string[] {
   const lostVUs = lostVuSpans(summary);
-  const advised = summary.errors.filter(({ kind }) => adviceFor(kind) !== null);
+  const advised = summary.errors.filter(({ kind }) => adviceFor(kind, testKindOf(summary)) !== null);
   return [
     ...warmUpTexts(summary).map((text) => `warm-up: ${text}`),
     ...(summary.vuTime === undefined ? [] : [vuTimeText(summary.vuTime)]),
     ...(lostVUs.length === 0 ? [] : [`VUs lost: ${lostVUs.join(", ")}`]),
-    ...advised.map(({ kind, count }) => `errors: ${count} ${explained(kind)}`),
+    ...advised.map(({ kind, count }) => `errors: ${count} ${explained(kind, testKindOf(summary))}`),
     ...warnings.map(warningText),
   ];
 }

@@ -6,10 +6,11 @@ import type { Metric, Summary } from "../../core/summary-type.ts";
 import { peakNote } from "../agents.ts";
 import { CHANGE_COLUMNS, changeCells, figureName, selectChanges } from "../change-view.ts";
 import { MOVED_TITLE, movedTexts } from "../comparing/moved.ts";
+import { commonText, spanText } from "../examples.ts";
 import { causeOf } from "../failures.ts";
 import { duration, percent, perSecond, trim } from "../format.ts";
 import { warningsOf } from "../judging/findings.ts";
-import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
+import { partTables } from "../judging/outliers.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import {
   durationsOfRun,
@@ -39,7 +40,7 @@ const MAX_FINDING_LENGTH = 600;
 
 const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
 
-/** Returns the report, ending with a line feed. It leaves out the samples of failures, because job summaries are widely read. */
+/** Returns the report, ending with a line feed. It leaves out the samples and examples of failures, because job summaries are widely read. */
 export function markdown(summary: Summary): string {
   const subject = [["plan", [summary.plan]] as const, ...subjectOf(summary)];
   const blocks = [
@@ -176,9 +177,15 @@ function changes(summary: Summary): string[] {
 }
 
 function failures(summary: Summary): string[] {
-  return section("Failures", ["step", "cause", "count"], 2, selectFailures(summary, MAX_ROWS), (failure) => [
+  const selection = selectFailures(summary, MAX_ROWS);
+  const details = Object.entries({ "in common": commonText, when: spanText }).filter(([, textOf]) =>
+    selection.shown.some((failure) => textOf(failure) !== null),
+  );
+  const texts = ["step", "cause", ...details.map(([title]) => title)];
+  return section("Failures", [...texts, "count"], texts.length, selection, (failure) => [
     code(rowName(failure.name, summary)),
     code(causeOf(failure)),
+    ...details.map(([, textOf]) => textOf(failure)).map((text) => (text === null ? "" : code(text))),
     String(failure.count),
   ]);
 }
@@ -195,10 +202,10 @@ function zones(summary: Summary): string[] {
 }
 
 function parts(summary: Summary): string[] {
-  return partTables(summary).flatMap(({ title, noun, rows }) =>
-    section(title, [noun, ...PART_COLUMNS.map(({ title }) => title)], 1, select(rows, MAX_ROWS), (row) => [
+  return partTables(summary).flatMap(({ title, noun, rows, columns }) =>
+    section(title, [noun, ...columns.map(({ title }) => title)], 1, select(rows, MAX_ROWS), (row) => [
       `${code(row.label)} ${row.finding === null ? "" : SIGNS.warn}`.trimEnd(),
-      ...PART_COLUMNS.map(({ text }) => text(row)),
+      ...columns.map(({ text }) => text(row)),
     ]),
   );
 }

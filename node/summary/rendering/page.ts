@@ -6,11 +6,13 @@ import type { Change, Summary } from "../../core/summary-type.ts";
 import { peakNote } from "../agents.ts";
 import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges } from "../change-view.ts";
 import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
+import { commonText, spanText } from "../examples.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "../failures.ts";
 import { bytes, duration, percent } from "../format.ts";
 import { explained, hintFor } from "../judging/hints.ts";
 import { outcomeOf } from "../judging/outcome.ts";
-import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
+import { partTables } from "../judging/outliers.ts";
+import { testKindOf } from "../judging/test-kind.ts";
 import { bannerOf } from "../judging/verdict.ts";
 import { element, html, type Markup } from "../markup.ts";
 import { measuredText, metricTablesOf, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
@@ -27,9 +29,10 @@ import {
 } from "../selection.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
-import { heading, number } from "../words.ts";
+import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
 import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "./distribution.ts";
+import { drawExample } from "./example.ts";
 import { drawHappenings, drawNotes, LEADING_CHARTS } from "./notes.ts";
 import { bad, badge, chartGrid, chartSection, foldedTable, good, pageOf, table } from "./page-parts.ts";
 import { factsOf } from "./subject.ts";
@@ -67,6 +70,7 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
     zones(summary, limit),
     parts(summary),
     failures(summary, limit),
+    slowestRequests(summary),
     slowest(summary),
     endpoints(summary, limit),
     changes(summary, limit),
@@ -206,10 +210,10 @@ function zones(summary: Summary, limit: number): Markup[] {
 }
 
 function parts(summary: Summary): Markup[] {
-  return partTables(summary).flatMap(({ title, noun, rows }) =>
-    tableOf(title, noun, [noun, ...PART_COLUMNS.map(({ title }) => title)], { shown: rows, leftOut: 0 }, (row) => [
+  return partTables(summary).flatMap(({ title, noun, rows, columns }) =>
+    tableOf(title, noun, [noun, ...columns.map(({ title }) => title)], { shown: rows, leftOut: 0 }, (row) => [
       html`${row.label}${row.finding === null ? [] : [html`<p class="warn">! ${row.finding}</p>`]}`,
-      ...PART_COLUMNS.map(({ title, text }) => (title === "count" ? number(row.requests) : text(row))),
+      ...columns.map(({ title, text }) => (title === "count" ? number(row.requests) : text(row))),
     ]),
   );
 }
@@ -223,15 +227,27 @@ function failures(summary: Summary, limit: number): Markup[] {
     selectFailures(summary, limit),
     (failure) => {
       const [sample, hint] = [sampleOf(failure), hintFor(failure, summary)];
+      const [common, span] = [commonText(failure), spanText(failure)];
       const notes = [
+        ...(common === null ? [] : [html`<p><strong>${sentence(common)}</strong></p>`]),
+        ...(span === null ? [] : [html`<p class="faint">${sentence(span)}</p>`]),
         ...(sample === null ? [] : [html`<code class="sample">${sample}</code>`]),
         ...(failure.traceId === undefined ? [] : [html`<p>trace ${trace(summary, failure.traceId)}</p>`]),
         ...(given.has(hint) ? [] : [html`<p class="faint">${hint!}</p>`]),
+        ...(failure.examples ?? []).map((one) => drawExample(element, one)),
       ];
       given.add(hint);
       return [html`${rowName(failure.name, summary)}: ${bad(causeOf(failure))}${notes}`, number(failure.count)];
     },
   );
+}
+
+function slowestRequests(summary: Summary): Markup[] {
+  const rows = (summary.slowestRequests ?? []).map((one) => [
+    html`${rowName(one.name, summary)}${drawExample(element, one)}`,
+    duration(one.durationMs ?? 0),
+  ]);
+  return table("Slowest requests", ["name and request", "duration"], rows);
 }
 
 function slowest(summary: Summary): Markup[] {
@@ -335,7 +351,7 @@ function ledger(summary: Summary): Markup[] {
       ? []
       : [["VU-seconds planned", vuTime.plannedSeconds] as const, ["VU-seconds lost", vuTime.lostSeconds] as const]),
     ...Object.entries(status).map(([code, count]) => [`Status ${code}`, count] as const),
-    ...errors.map(({ kind, count }) => [`Errors: ${explained(kind)}`, count] as const),
+    ...errors.map(({ kind, count }) => [`Errors: ${explained(kind, testKindOf(summary))}`, count] as const),
     ...(requests.unanswered === 0 ? [] : [["Requests without a response", requests.unanswered] as const]),
     ["Received", bytes(requests.bytesReceived)],
     ["Sent", bytes(requests.bytesSent)],

@@ -2,12 +2,15 @@
 
 import { printable } from "../../common/printable.ts";
 import { traceUrlOf } from "../../common/trace-link.ts";
-import type { Failure, Summary } from "../../core/summary-type.ts";
-import { MAX_COLUMNS, padded, UNWRAPPED, widthOf, wrapped } from "../columns.ts";
+import type { Example, Failure, Summary } from "../../core/summary-type.ts";
+import { MAX_COLUMNS, packed, padded, UNWRAPPED, widthOf, wrapped } from "../columns.ts";
+import { briefFacts, commonText, countText, hasExamples, spanText } from "../examples.ts";
 import { causeOf, sampleOf, timesText } from "../failures.ts";
 import { duration, percent } from "../format.ts";
 import { adviceFor, hintFor } from "../judging/hints.ts";
-import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
+import { partTables } from "../judging/outliers.ts";
+import { testKindOf } from "../judging/test-kind.ts";
+import { hasCrossedDuration } from "../judging/thresholds.ts";
 import { aggregatorOf, measuredText, protocolOf, protocolsOf } from "../metrics.ts";
 import {
   byGravity,
@@ -99,13 +102,13 @@ export function zoneLines(untrusted: Summary, style: Style): string[] {
 
 /** Returns the tables of instances and agents, each as a section. */
 export function partLines(untrusted: Summary, style: Style): string[][] {
-  const head = PART_COLUMNS.map(({ title }) => title);
-  return partTables(untrusted).map(({ noun, rows }) => {
+  return partTables(untrusted).map(({ noun, rows, columns }) => {
+    const head = columns.map(({ title }) => title);
     const selection = select(rows, style.limit);
     const names = selection.shown.map(({ label, finding }) =>
       finding === null ? style.name(printable(label)) : style.warn(`${style.name(printable(label))} !`),
     );
-    const figures = selection.shown.map((row) => PART_COLUMNS.map(({ text }) => text(row)));
+    const figures = selection.shown.map((row) => columns.map(({ text }) => text(row)));
     return [
       ...tableLines(`${noun.toUpperCase()}S`, head, names, figures, style),
       ...leftOutLines(selection, noun, style),
@@ -146,7 +149,7 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
   if (selection.shown.length === 0) return [];
   const given = new Set<string>();
   const newHint = (failure: Failure): string | null => {
-    const [hint, advice] = [hintFor(failure, untrusted), adviceFor(failure.kind)];
+    const [hint, advice] = [hintFor(failure, untrusted), adviceFor(failure.kind, testKindOf(untrusted))];
     // Skip a hint that was already given, or that the summary's "errors" line shows.
     if (hint === null || given.has(hint) || (advice !== null && hint.includes(advice.slice(1)))) return null;
     given.add(hint);
@@ -158,17 +161,64 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
       const [sample, hint] = [sampleOf(failure), newHint(failure)];
       return [
         ...wrapped(
-          `      ${style.bad("✗")} ${printable(causeOf(failure))}, ${timesText(failure.count)}`,
+          `      ${style.bad("✗")} ${printable(`${causeOf(failure)}, ${countText(failure)}`)}`,
           style.columns,
           10,
         ),
+        ...occurrenceLines(failure, untrusted, style),
         ...(sample === null ? [] : [`        ${style.faint(printable(sample))}`]),
         ...(failure.traceId === undefined ? [] : [`        ${traceText(untrusted, failure.traceId, style)}`]),
-        ...(hint === null ? [] : [`        hint: ${hint}`]),
+        ...(hint === null ? [] : [`        hint: ${printable(hint)}`]),
       ];
     }),
   ]);
   return [`  ${style.strong("█ FAILURES")}`, "", ...steps, ...leftOutLines(selection, "failure", style)];
+}
+
+/** Says when a failure happened, and gives its first example. */
+function occurrenceLines(failure: Failure, untrusted: Summary, style: Style): string[] {
+  const [first] = failure.examples ?? [];
+  const span = failure.count === 1 && first !== undefined ? null : spanText(failure);
+  const label = failure.count === 1 ? "at" : "first:";
+  return [
+    ...(span === null ? [] : [`        ${style.faint(printable(span))}`]),
+    ...(first === undefined ? [] : exampleLines(`        ${label} `, first, untrusted, style)),
+  ];
+}
+
+/** A line is broken between the example's facts where possible, so that a URL or an id can be copied. */
+function exampleLines(start: string, example: Example, untrusted: Summary, style: Style): string[] {
+  const facts = briefFacts(example, untrusted).map((text) => style.name(printable(text)));
+  const fields = facts.map((text, i) => (i < facts.length - 1 ? `${text},` : text));
+  return packed(start, fields, " ", style.columns);
+}
+
+/** Returns the failures that share something, for the end of another tool's summary, which cannot say so. */
+export function commonLines(untrusted: Summary, style: Style): string[] {
+  const shared = (untrusted.failures ?? []).filter((failure) => commonText(failure) !== null);
+  return select(shared, style.limit).shown.map((failure) => {
+    const text = `${style.name(rowName(failure.name, untrusted))}: ${causeOf(failure)}, ${countText(failure)}`;
+    return `  ${style.bad("✗")} ${printable(text)}`;
+  });
+}
+
+/** The slowest requests matter only if a time was too long. */
+function slowestShown(untrusted: Summary): NonNullable<Summary["slowestRequests"]> {
+  return hasCrossedDuration(untrusted) ? (untrusted.slowestRequests ?? []) : [];
+}
+
+export function slowestRequestLines(untrusted: Summary, style: Style): string[] {
+  const lines = slowestShown(untrusted).flatMap((one) =>
+    exampleLines(`    ${duration(one.durationMs ?? 0).padEnd(8)} `, one, untrusted, style),
+  );
+  return lines.length === 0 ? [] : [`  ${style.strong("█ SLOWEST REQUESTS")}`, "", ...lines];
+}
+
+/** The command is never wrapped, so that it can be copied. */
+export function moreLines(untrusted: Summary, style: Style): string[] {
+  const { failuresCommand } = style;
+  if (failuresCommand === undefined || !(hasExamples(untrusted) || slowestShown(untrusted).length > 0)) return [];
+  return [`  To see these requests: ${style.strong(printable(failuresCommand))}${UNWRAPPED}`];
 }
 
 export function slowestLines(untrusted: Summary, style: Style): string[] {

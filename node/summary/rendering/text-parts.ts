@@ -36,6 +36,8 @@ export interface Style {
   readonly columns: number;
   /** If set, this formats a trend's statistics instead of the default columns. */
   readonly trendCells?: ((selector: string, trend: Trend) => string[]) | undefined;
+  /** The command that shows the run's examples in full, if one can. */
+  readonly failuresCommand?: string | undefined;
 }
 
 export function styleOf(colour: boolean, listsAll: boolean, isCompact: boolean): Style {

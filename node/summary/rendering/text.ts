@@ -14,6 +14,7 @@ import { periodWarnings } from "../judging/happened.ts";
 import { adviceFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { generatorText, timingText } from "../judging/own-delay.ts";
+import { testKindOf } from "../judging/test-kind.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import { absentHeader } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
@@ -38,17 +39,20 @@ import { compactResults, compactThresholds } from "./text-compact.ts";
 import {
   captureLines,
   checkLines,
+  commonLines,
   failureLines,
   happenedLines,
   markedThresholds,
+  moreLines,
   partLines,
   slowestLines,
+  slowestRequestLines,
   stepLines,
   zoneLines,
 } from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
 
-export interface TextOptions extends Pick<Style, "trendCells"> {
+export interface TextOptions extends Pick<Style, "trendCells" | "failuresCommand"> {
   /** Enables ANSI colours. */
   readonly colour?: boolean;
   /** Long lists are cut down to the entries that matter most, unless this is set. */
@@ -58,9 +62,9 @@ export interface TextOptions extends Pick<Style, "trendCells"> {
 
 /** Returns the text of the summary, ending with a line feed. */
 export function summaryText(untrusted: Summary, options: TextOptions = {}): string {
-  const { colour = false, listsAll = false, mode = "compact" } = options;
+  const { colour = false, listsAll = false, mode = "compact", trendCells, failuresCommand } = options;
   const summary = withPrintableNames(untrusted);
-  const style = { ...styleOf(colour, listsAll, mode === "compact"), trendCells: options.trendCells };
+  const style = { ...styleOf(colour, listsAll, mode === "compact"), trendCells, failuresCommand };
   const { word, tone, headline, reasons } = verdictOf(untrusted);
   // The verdict stays on one line, so that a search of the log finds all of it.
   const verdict = style[tone](style.strong(printable(`${word}: ${headline}`))) + UNWRAPPED;
@@ -105,9 +109,10 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what another tool's summary lacks: who changed the run, its cost, timeline, instances, agents, zones and slowest requests. */
-export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
-  const style = styleOf(colour, listsAll, false);
+/** Returns what another tool's summary lacks: who changed the run, its cost, timeline, instances, agents, zones, and what its failures share. */
+export function supplementText(untrusted: Summary, options: TextOptions): string {
+  const { colour = false, listsAll = false, failuresCommand } = options;
+  const style = { ...styleOf(colour, listsAll, false), failuresCommand };
   const facts = subjectOf(untrusted).filter(([label]) =>
     ["warm-up", "renewed", "clients", "changes", "cost"].includes(label),
   );
@@ -122,6 +127,9 @@ export function supplementText(untrusted: Summary, { colour = false, listsAll = 
       [...unevenLines(untrusted, style), ...notes.map((text) => style.warn(`  ! ${printable(text)}`))],
       ...partLines(untrusted, style),
       zoneLines(untrusted, style),
+      commonLines(untrusted, style),
+      slowestRequestLines(untrusted, style),
+      moreLines(untrusted, style),
       slowestLines(untrusted, style),
     ],
     style,
@@ -159,6 +167,8 @@ function fullSections(summary: Summary, style: Style, untrusted: Summary): strin
     byPrefix(summary, style, "TOKENS", "llm_"),
     byPrefix(summary, style, "TARGET", "target_"),
     failureLines(untrusted, style),
+    slowestRequestLines(untrusted, style),
+    moreLines(untrusted, style),
     slowestLines(untrusted, style),
     ledger(summary, style),
     errors(summary, style),
@@ -180,7 +190,8 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
         ["agents", [agentsText(summary, style, "")]],
       ];
   // The list of failures shows every error, so the "errors" line is needed only if it adds advice about the plan.
-  const isExplained = failures.length > 0 && rest.errors.every(({ kind }) => adviceFor(kind) === null);
+  const isExplained =
+    failures.length > 0 && rest.errors.every(({ kind }) => adviceFor(kind, testKindOf(summary)) === null);
   return [
     subject([...run, ...subjectOf(summary)], style),
     compactThresholds(summary, style),
@@ -189,6 +200,8 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     ...partLines(untrusted, style),
     zoneLines(untrusted, style),
     failures,
+    slowestRequestLines(untrusted, style),
+    moreLines(untrusted, style),
     slowestLines(untrusted, style),
     isExact ? [] : ledger(summary, style),
     isExplained ? [] : errors(rest, style),
@@ -378,7 +391,7 @@ function errors(summary: Summary, style: Style): string[] {
   if (summary.errors.length === 0) return [];
   const all = summary.errors.toSorted((a, b) => b.count - a.count).map(({ kind, count }) => `${kind}: ${count}`);
   const advice = summary.errors.flatMap(({ kind }) => {
-    const text = adviceFor(kind);
+    const text = adviceFor(kind, testKindOf(summary));
     return text === null ? [] : [`          ${kind}: ${text}`];
   });
   return [...packed(`  ${style.bad("errors")}  `, all, undefined, style.columns), ...advice];
