@@ -82,7 +82,7 @@ test("common causes have a hint, and a name or a check never triggers one", () =
     ["generator", 0, "EMFILE: too many open files", /ulimit/],
     ["generator", 0, "EADDRNOTAVAIL: no local port or address is available", /local ports/],
     ["other", 0, "not sent: header x-user has a character that HTTP forbids", /line breaks/],
-    ["missing_capture", 200, "plain text was sent to a TLS port", /loadswarm debug/],
+    ["missing_capture", 200, "plain text was sent to a TLS port", /loadswarm failures/],
     ["version", 0, "the target answered HTTP/2 with HTTP/1.1", /version: auto/],
     ...[401, 403, 404, 415, 429, 502, 503, 504].map((code) => ["status", code, "", /\.$/]),
   ])

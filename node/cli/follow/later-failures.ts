@@ -35,7 +35,10 @@ export async function laterFailuresCommand(
   if (exchanges === undefined) return undefined;
   if (address !== undefined && address.upText === undefined) return failuresCommand(summary.run, address);
   const report = hasSamples
-    ? failureReportOf(summary, await exchanges().catch((error: Error) => `they could not be read: ${error.message}`))
+    ? failureReportOf(
+        summary,
+        await Promise.try(exchanges).catch((error: Error) => `they could not be read: ${error.message}`),
+      )
     : failureReportOf(withoutSamples(summary), "the run had --no-samples");
   return keepFailures(report, io) ? failuresCommand(summary.run) : undefined;
 }

@@ -10,7 +10,7 @@ export function testKindOf(summary: Summary): TestKind {
   return followsK6(summary) ? "script" : summary.hasCode ? "program" : "plan";
 }
 
-/** `loadswarm debug` cannot run a program. */
+/** `loadswarm debug` cannot run every program, but every test has examples. */
 export function debugAdvice(summary: Summary, shown = "one iteration step by step"): string {
   return testKindOf(summary) === "program"
     ? "`loadswarm failures` shows examples"
