@@ -30,7 +30,7 @@ export function headerOf(message: RecordedMessage | undefined, name: string): st
 export function bodyGapText({ bytes: size, isCut, omitted }: RecordedBody): string | null {
   const body = size === undefined ? "the body" : `the body of ${bytes(size)}`;
   if (omitted === "binary") return `${body} is binary, and was not recorded`;
-  if (omitted === "discarded") return `${body} was discarded, because the test does not read it`;
+  if (omitted === "discarded") return `${body} was discarded before it could be recorded`;
   return isCut ? `only the start of ${body} was recorded` : null;
 }
 

@@ -15,7 +15,7 @@ const typeNameOf = (name) => name.toLowerCase().replace(/(?:^|_)(.)/g, (_, first
 const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typeNameOf(name)]));
 
 /** A type that has all members of one of these is written as that type and its further members. */
-const BASES = [PARTS.STEP, PARTS.PART, PARTS.REGRESSION, PARTS.ADDED_DELAY];
+const BASES = [PARTS.STEP, PARTS.PART, PARTS.REGRESSION, PARTS.ADDED_DELAY, PARTS.EXAMPLE];
 
 /** The command and the console make their verdicts and reports from these. A user needs only their types. */
 const FOR_REPORTS = new Set(

@@ -113,7 +113,11 @@ describe("examples", () => {
     const isShown = (metric: string, ok: boolean): boolean =>
       textOf(summaryWithExamples({ thresholds: [{ metric, expression: "avg<1", ok, value: 2 }] })).includes("req-20");
     assert.deepEqual(
-      [isShown("http_req_duration{name:x}", false), isShown("http_req_duration", true), isShown("checks", false)],
+      [
+        isShown("http_req_duration{name:x}", false),
+        isShown("http_req_duration", true),
+        isShown("http_req_failed", false),
+      ],
       [true, false, false],
     );
   });

@@ -52,6 +52,7 @@ it("a hint points to what the failures share", () => {
   assert.equal(hint({ row: ROW, agent: "b" }), "Check the credentials in users.csv line 39.");
   assert.equal(hint({ agent: "b" }), "Check the secrets and variables of agent b.");
   assert.match(hint({ instance: "pod-2" }, { kind: "check", status: 200, reason: "is whole" })!, /instance pod-2/);
+  assert.match(hint({ row: ROW }, { kind: "exception", status: 0, reason: "TypeError" })!, /values in users/);
   const refused = { kind: "refused", status: 0, reason: "ECONNREFUSED" };
   assert.equal(hint({ zone: "eu" }, refused), "Check the network of the agents in zone eu.");
   assert.match(hint({ agent: "b" }, { kind: "generator", status: 0, reason: "EMFILE" })!, /ulimit/);

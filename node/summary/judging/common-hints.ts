@@ -20,7 +20,8 @@ export function agentCheckFor(status: number, who: string): string {
 function adviceOf({ kind, status, common }: Pick<Failure, "kind" | "status" | "common">): string | null {
   const { row, instance, agent, zone, vu } = common ?? {};
   const isAnswered = WRONG_ANSWERS.has(kind);
-  if (!isAnswered && !OF_CONNECTIONS.has(kind)) return null;
+  const isOfData = kind === "exception" && row !== undefined;
+  if (!isAnswered && !isOfData && !OF_CONNECTIONS.has(kind)) return null;
   const isDenied = status === 401 || status === 403;
   if (row !== undefined) return `check the ${isDenied ? "credentials" : "values"} in ${rowText(row)}`;
   if (instance !== undefined) return `check the log and the settings of the instance ${instance}`;

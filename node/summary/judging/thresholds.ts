@@ -75,7 +75,8 @@ function adviceFor(selector: string): string {
   return `check ${selector.includes("{") ? "its tags, and " : ""}that a healthy run reaches what adds to it`;
 }
 
-const isTime = (name: string): boolean => REQUEST_TIME.test(name) || name.endsWith("_duration");
+const isTime = (name: string): boolean =>
+  !name.endsWith("_failed") && (REQUEST_TIME.test(name) || name.endsWith("_duration"));
 
 function subjectsOf({ metric, isCondition }: ThresholdResult): Subject[] {
   if (isCondition) return ["failures", "unknown"];

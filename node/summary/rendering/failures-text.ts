@@ -42,14 +42,18 @@ function exampleLines(example: Example, title: string, { exchanges }: FailureRep
   ];
 }
 
+function titleOf(failure: Failure): string {
+  return printable(`${failure.name === "" ? "" : `${failure.name}: `}${causeOf(failure)}, ${countText(failure)}`);
+}
+
 function failureLines(failure: Failure, report: FailureReport, style: Style): string[] {
-  const { name, kind, examples = [] } = failure;
+  const { kind, examples = [] } = failure;
   const hasBody = examples.some((one) => exchangeOf(one, report.exchanges)?.response?.body?.text);
   // The other samples are the start of a body, which an example shows in full.
   const sample = hasBody && !["check", "exception", "missing_capture"].includes(kind) ? null : sampleOf(failure);
   return [
     "",
-    `${style.bad("✗")} ${style.strong(printable(`${name === "" ? "" : `${name}: `}${causeOf(failure)}, ${countText(failure)}`))}`,
+    `${style.bad("✗")} ${style.strong(titleOf(failure))}`,
     ...[spanText(failure), sample].flatMap((text) => (text === null ? [] : [`  ${printable(text)}`])),
     ...examples.flatMap((one, i) => exampleLines(one, `Example ${i + 1} of ${examples.length}:`, report, style)),
   ];
@@ -60,10 +64,13 @@ export function failuresText(report: FailureReport, colour: boolean): string {
   const { run, plan, startedAt, failures, slowestRequests = [] } = report;
   const style = styleOf(colour, true, false);
   const total = (failures ?? []).reduce((sum, { count }) => sum + count, 0);
-  const found = total === 0 ? "nothing failed" : `${counted(total, "failure")} of ${counted(failures!.length, "kind")}`;
+  const found =
+    total === 0 ? "nothing failed" : `${counted(total, "failure")} with ${counted(failures!.length, "cause")}`;
   const started = startedAt === null ? "" : `, started ${momentText(startedAt)}`;
   const lines = [
     style.strong(printable(`Run ${run} of ${plan}${started}${failures === undefined ? "" : `: ${found}`}`)),
+    // The examples take many screens, so several failures are listed first.
+    ...(failures !== undefined && failures.length > 1 ? failures.map((one) => `  - ${titleOf(one)}`) : []),
     ...gapsOf(report).map(style.warn),
     ...(failures ?? []).flatMap((failure) => failureLines(failure, report, style)),
     ...(slowestRequests.length === 0 ? [] : ["", style.strong("█ SLOWEST REQUESTS")]),

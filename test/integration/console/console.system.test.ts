@@ -277,6 +277,24 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     );
   });
 
+  it("opens an example with its headers, its body and a curl command, and offers the examples as HAR", async () => {
+    await other.goto(`${agents[1].apiUrl}/#/runs/${second}/failures`);
+    const example = other.getByRole("table", { name: "Failures" }).locator("details").first();
+    await example.locator("summary").press("Enter");
+    await example.getByText(`< ${MARKUP}`).waitFor();
+    assert.match((await example.locator(".command").textContent())!, /^curl .*\/broken/);
+    assert.equal(await other.locator("img").count(), 0);
+    assert.equal(await other.evaluate("document.documentElement.scrollWidth"), 380, "the page fits a phone");
+    await assertAccessible(other);
+    await follow(other, "Download");
+    const { log } = JSON.parse(await download(other, "Examples as HAR"));
+    assert.equal(log.entries.find(({ response }) => response.status === 422).response.content.text, MARKUP);
+    const viewer = await open(`${agents[1].apiUrl}/#/runs/${second}/failures`, VIEWER);
+    await viewer.locator("summary").first().click();
+    await viewer.getByText("A read-only token may not see").waitFor();
+    await viewer.close();
+  });
+
   it("shows the distribution of the endpoint that is picked with the keyboard, as the report does", async () => {
     for (const path of [`#/runs/${second}`, `api/v1/runs/${second}/report.html`]) {
       await other.goto(`${agents[1].apiUrl}/${path}`);
