@@ -9,8 +9,8 @@ export const FILE = "docs/results/files.md";
 
 const COMMENTED_FIELD = /^ {2}\/\*\*(.*?)\*\/\s+(\w+)/gms;
 
-// A stored summary has the same fields, which the page must not list twice.
-const { SUMMARY, STORED_SUMMARY: _stored, ...PARTS } = schemas;
+// A stored summary and its outcome have the same fields, which the page must not list twice.
+const { SUMMARY, STORED_SUMMARY: _stored, GIVEN_OUTCOME: _given, ...PARTS } = schemas;
 const typeNameOf = (name) => name.toLowerCase().replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase());
 const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typeNameOf(name)]));
 
@@ -23,6 +23,9 @@ const FOR_REPORTS = new Set(
   mayLackVariables missedFiles missedImports tablesAtSeconds wholeRun throwingFlows artillery artilleryAfterWarmUp
   vuGroups unjudged seriesOmitted recent recentOmitted`.split(/\s+/),
 );
+
+/** Other pages of the manual explain these under their names. */
+const EXPLAINED_ELSEWHERE = new Set(["countedSeconds", "endpoints", "addresses", "slowAgents", "seriesCursor"]);
 
 const keyOf = (name, schema) => (schema.type === "exact_optional" ? `${name}?` : name);
 const typeOf = (schema) => NAMES.get(schema) ?? shapeOf(schema);
@@ -59,6 +62,7 @@ function shapeOf(schema): string {
 function textOf(comment = ""): string {
   const text = comment.replace(/\s+(\* )?/g, " ").trim();
   return text
+    .replace(/ (?:Absent (?:before|in summaries|if there were none, and)|Only summaries of) .*$/, "")
     .replace(/ (?:(?:It|The field|Each) is absent|Absent) if [^.]*\.$/, "")
     .replace(/^(?:This is present|Present|Set) (if|while) /, (_, word) => `${word[0].toUpperCase()}${word.slice(1)} `)
     .replace(/^This (?:is )?(.)/, (_, first) => first.toUpperCase());
@@ -69,7 +73,7 @@ export function render(): string {
   const comments = new Map(source.matchAll(COMMENTED_FIELD).map(([, comment, name]) => [name, comment]));
   const fields = Object.entries(SUMMARY.entries).map(([name, schema]) => [
     code(keyOf(name, schema)),
-    `${code(typeOf(schema))} ${FOR_REPORTS.has(name) ? "" : textOf(comments.get(name))}`.trim(),
+    `${code(typeOf(schema))} ${FOR_REPORTS.has(name) || EXPLAINED_ELSEWHERE.has(name) ? "" : textOf(comments.get(name))}`.trim(),
   ]);
   // Fields that have the same type and no comment share a row.
   const rows = [...Map.groupBy(fields, ([, content]) => content)].map(([content, all]) => [

@@ -11,7 +11,7 @@ import { measuredPoints } from "../warm-up.ts";
 import { failedRequests } from "./causes.ts";
 import { attemptsOf } from "./counts.ts";
 import { advised, plain, type Reason } from "./reason.ts";
-import { debugAdvice } from "./test-kind.ts";
+import { debugAdvice, testKindOf } from "./test-kind.ts";
 
 const CHECK_TARGET = "check that the target runs, and that the agents can reach it";
 
@@ -78,14 +78,15 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
 }
 
 /** Names the scenarios that have tested nothing, although others have. A package's own connections belong to no scenario. */
-export function silentScenarios({ scenarios, requests, state, packages }: Summary): Reason[] {
+export function silentScenarios(summary: Summary): Reason[] {
+  const { scenarios, requests, state, packages } = summary;
   if (state !== "finished" || requests.total === 0 || packages?.connections) return [];
   return Object.entries(scenarios)
     .filter(([, { sentNothing }]) => sentNothing)
     .flatMap(([name]) =>
       advised(
         `the scenario ${briefName(name)} was interrupted before it had sent anything`,
-        "give it more time, with its duration or gracefulStop",
+        `give it more time${testKindOf(summary) === "program" ? "" : ", with its duration or gracefulStop"}`,
       ),
     );
 }

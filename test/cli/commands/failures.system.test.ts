@@ -22,7 +22,9 @@ const target = createServer(async (request, response) => {
   const body = await text(request);
   if (!request.url!.endsWith("=u7")) return void response.end("{}");
   const id = `req-${refused.length}-of-the-target`;
-  refused.push({ id, request: [request.method, request.url, request.headers, body] });
+  // This header belongs to the connection, and is not recorded.
+  const { connection: _connection, ...headers } = request.headers;
+  refused.push({ id, request: [request.method, request.url, headers, body] });
   response.writeHead(403, { "x-request-id": id, "x-shard": "seven" }).end("this user is locked");
 });
 
