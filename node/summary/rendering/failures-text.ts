@@ -3,7 +3,7 @@
 import type { FailureReport } from "../../common/exchange-schema.ts";
 import { printable } from "../../common/printable.ts";
 import type { Example, Failure } from "../../core/summary-type.ts";
-import { answerText, countText, hasExamples, momentText, originText, requestText, spanText } from "../examples.ts";
+import { answerText, countText, momentText, originText, requestText, spanText } from "../examples.ts";
 import { exchangeLines, exchangeOf } from "../exchanges.ts";
 import { examplesIn } from "../failure-report.ts";
 import { causeOf, sampleOf } from "../failures.ts";
@@ -14,12 +14,15 @@ import { type Style, styleOf } from "./text-parts.ts";
 /** Returns sentences that say what the report lacks, and why. */
 export function gapsOf(report: FailureReport): string[] {
   const { failures, exchanges, whyNoExchanges } = report;
-  const requests = examplesIn(report).filter(([{ url }]) => url !== undefined);
-  const isOld = failures === undefined || (failures.length > 0 && !hasExamples(report));
+  const examples = examplesIn(report);
+  const requests = examples.filter(([{ url }]) => url !== undefined);
+  const isOld =
+    failures === undefined ||
+    (failures.length > 0 && examples.length === 0 && !failures.some(({ firstAt }) => firstAt));
   const why = whyNoExchanges ?? "the run had --no-samples, or its agents no longer have them";
   return [
     ...(hasEnded(report) ? [] : ["The run had not ended, so these are its failures so far."]),
-    ...(isOld ? ["These failures have no examples. Releases before 0.11 recorded none, so run the test again."] : []),
+    ...(isOld ? ["This summary has no examples. Releases before 0.11 recorded none, so run such a test again."] : []),
     ...(requests.length > 0 && Object.keys(exchanges).length === 0
       ? [printable(`There are no headers and bodies, because ${why}.`)]
       : []),

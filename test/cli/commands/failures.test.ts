@@ -135,7 +135,7 @@ describe("loadswarm failures", () => {
 
   it("explains a summary of an earlier release, and a run that it does not have", async () => {
     const { failures, write } = machine();
-    const { examples: _examples, ...old } = REVOKED;
+    const old = { name: "orders", status: 401, kind: "status", reason: "Unauthorized", count: 4, sample: "revoked" };
     const { out } = await failures(write({ ...SUMMARY, failures: [old], slowestRequests: undefined }));
     assert.match(out, /before 0\.11 recorded none[^]*4 times[^]*body: revoked/);
     const { code, err } = await failures("r2");
