@@ -73,7 +73,8 @@ export function flowCommand(root: string, work: Work, target: Target, pin: Pin):
   const command: TimedCommand = (seconds) => {
     const scenario = { executor: "constant-vus", vus: row?.vus ?? CONNECTIONS, duration: `${seconds}s` };
     const plan = { name: "baseline", target: url, scenarios: { one: { ...scenario, flow } } };
-    const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario }, ...row?.options })};`;
+    const limits = String(flow).includes(FAILING_PATH) && { thresholds: { http_req_failed: ["rate>0.99"] } };
+    const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario }, ...limits, ...row?.options })};`;
     const source =
       typeof flow === "string"
         ? [write(cwd, "script.js", flow + options), "-e", `BASE=${url}`]

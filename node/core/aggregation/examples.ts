@@ -31,11 +31,9 @@ export function evidenceIn(
   };
 }
 
-/** The agent of an example of setup or teardown is in the summary of that phase. */
 function shownExample(example: Example, members: Members): ShownExample {
   const { id, atMs, member, rows, name: _name, exchange: _exchange, ...rest } = example;
-  const agent = member === "" ? "" : members.nameOf(member);
-  return { id, at: timeText(atMs), agent, ...rest, ...(rows && { rows: [...rows] }) };
+  return { id, at: timeText(atMs), agent: members.nameOf(member), ...rest, ...(rows && { rows: [...rows] }) };
 }
 
 export function slowestRequestsOf({ readings }: Merged, members: Members): Pick<Summary, "slowestRequests"> {

@@ -13,6 +13,8 @@ import {
   type Snapshot,
 } from "../../metrics/results.ts";
 import { BOTTLENECK_UTILIZATION, STRAINED_UTILIZATION } from "../../metrics/self-diagnosis.ts";
+import { ofMember } from "../../metrics/series/example.ts";
+import { examplesIn, withExamples } from "../../metrics/series/examples.ts";
 import { mergeSeries, positionOf, sortSeries, union } from "../../metrics/series/merge.ts";
 import { keyOfWhere, PER_SECOND, seriesOfSlots, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
 import { ofRenewal } from "../../metrics/series/renewals.ts";
@@ -132,7 +134,13 @@ export class OwnReport {
     const isEarly =
       phase === "renew" && (control.renewal?.latest.beganAtMs ?? 0) < (control.startAtMs ?? NEVER) + (warmUpMs ?? 0);
     const isOfWarmUp = warmUpMs !== undefined && (phase === "setup" || isEarly);
-    const marked = phase === "renew" ? sortSeries(series.map(ofRenewal)) : series;
+    const own = series.map((one) =>
+      withExamples(
+        one,
+        examplesIn(one).map((example) => ofMember(example, this.#self)),
+      ),
+    );
+    const marked = phase === "renew" ? sortSeries(own.map(ofRenewal)) : own;
     this.addSeries(isOfWarmUp ? marked.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : marked);
   }
 

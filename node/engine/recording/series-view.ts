@@ -3,7 +3,7 @@
 import { BucketWriter } from "../../metrics/packed-buckets.ts";
 import { packedSketch } from "../../metrics/packed-sketch.ts";
 import { finite } from "../../metrics/series/exact-sum.ts";
-import { earliest, type Example, MAX_EXAMPLES } from "../../metrics/series/example.ts";
+import { earliest, type Example, MAX_EXAMPLES, ofMember } from "../../metrics/series/example.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Requests, SeriesType, SeriesValue } from "../../metrics/series/series.ts";
 import type { Spread } from "../../metrics/series/spread.ts";
@@ -20,12 +20,12 @@ export class SeriesView {
   words: Uint32Array = new Uint32Array(0);
   #bytes: Buffer = Buffer.alloc(0);
   readonly #memory: SharedArrayBuffer;
-  readonly #member: string;
+  readonly member: string;
   readonly #examples = new Map<number, Example>();
 
   constructor(memory: SharedArrayBuffer, member = "") {
     this.#memory = memory;
-    this.#member = member;
+    this.member = member;
     this.#refresh();
   }
 
@@ -60,13 +60,8 @@ export class SeriesView {
   examples(slot: number): Example[] {
     const examples: Example[] = [];
     for (let link = 2 * slot + layout.EXAMPLES_AT; examples.length < MAX_EXAMPLES && this.words[link] !== 0; link++)
-      examples.push(this.#examples.getOrInsertComputed(link, () => this.attributed(JSON.parse(this.text(link)))));
+      examples.push(this.#examples.getOrInsertComputed(link, () => ofMember(JSON.parse(this.text(link)), this.member)));
     return examples;
-  }
-
-  /** Adds the agent to an example, and makes its id unique in the swarm. */
-  attributed(example: Example): Example {
-    return { ...example, id: `${this.#member.slice(-6)}${example.id}`, member: this.#member };
   }
 
   #textAt(at: number): string {
@@ -127,7 +122,7 @@ function readOne(type: Exclude<SeriesType, "requests">, { view, slot }: Source):
     case "slowest":
       return {
         type,
-        examples: (JSON.parse(view.rewritten(slot) || "[]") as Example[]).map((one) => view.attributed(one)),
+        examples: (JSON.parse(view.rewritten(slot) || "[]") as Example[]).map((one) => ofMember(one, view.member)),
       };
     case "traces":
       return { type, requests: keptTraces(readEntries(view.numbers, view.words, slot)) };

@@ -13,11 +13,11 @@ import { monotonicMs } from "../../timing/clock.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { Evidence } from "./evidence.ts";
-import type { Instance } from "./instances.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { withCredentials } from "./observer.ts";
 import { occurrenceOf, sentOf } from "./occurrence.ts";
 import { bodyTextOf, shown } from "./sample.ts";
+import { Served } from "./served.ts";
 
 type KindWithoutResponse = ErrorKind | IterationFailure | "test_fail" | "repeated" | "error_event" | "call";
 type Kind = KindWithoutResponse | "status" | "check" | "missing_capture";
@@ -49,24 +49,15 @@ export class StepFailures {
   #latestKind: Kind = "status";
   #latestReason = "";
   #latestSlot = 0;
-  /** The step's requests by the index of the instance that has served them, and their sum. */
-  readonly #served: number[] = [];
-  #servedInAll = 0;
+  readonly served: Served;
 
   /** `isReserved` is false if `name` does not come from the plan, as with the URL of a script's request. */
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
     this.#series = series;
     this.#evidence = Evidence.of(series);
+    this.served = Served.of(series, `${scenario} ${name}`);
     this.#tags = [...reservedTags({ scenario }), { name: "name", value: name, isReserved }];
     this.#evaluation = evaluation;
-  }
-
-  /** A load balancer may send a step to only some instances, so its failures are compared with its own requests. */
-  servedBy({ index }: Instance): void {
-    const served = this.#served;
-    while (served.length <= index) served.push(0);
-    served[index]!++;
-    this.#servedInAll++;
   }
 
   /** Counts a request that ended with an error or an unexpected status. */
@@ -131,8 +122,7 @@ export class StepFailures {
     const { traceId, startMs, actor, instance } = exchange;
     if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
     const needsSample = this.#series.failure(slot) && this.#evidence.keepsSamples;
-    // A thread whose connections all lead to one instance cannot tell how the target spreads the step.
-    const share = instance?.hasSiblings ? (this.#served[instance.index] ?? 0) / this.#servedInAll : 0;
+    const share = instance === undefined ? 0 : this.served.shareOf(instance);
     if (this.#evidence.failed(slot, startMs, actor, instance?.name, share))
       this.#evidence.addExample(occurrenceOf(request, exchange));
     return needsSample;

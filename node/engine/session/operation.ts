@@ -75,7 +75,7 @@ export class Operation implements ObservedStep {
   }
 
   servedBy(instance: Instance): void {
-    this.failures.servedBy(instance);
+    this.failures.served.add(instance);
   }
 
   /** Returns the value that a request adds to `http_req_duration`. */

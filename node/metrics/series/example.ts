@@ -42,6 +42,11 @@ export const MAX_ROWS = 4;
 /** An exchange cannot be longer, even if JSON escapes every character of it. */
 export const MAX_EXCHANGE_LENGTH = 200_000;
 
+/** Adds the agent to an example, and makes its id unique in the swarm. */
+export function ofMember(example: Example, member: string): Example {
+  return { ...example, id: `${member.slice(-6)}${example.id}`, member };
+}
+
 const byId = (a: Example, b: Example): number => (a.id < b.id ? -1 : Number(a.id > b.id));
 
 export function earliest(all: readonly Example[]): Example[] {
