@@ -25,8 +25,8 @@ export function loadArtillery(
   warn: Context["warn"],
 ): LoadedPlan | null {
   using folders = new DisposableStack();
-  const store = (jsonLines: string): string => {
-    const path = join(folders.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-"))).path, "payload.jsonl");
+  const store = (jsonLines: string, name: string): string => {
+    const path = join(folders.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-"))).path, name);
     writeFileSync(path, jsonLines);
     return path;
   };

@@ -1,7 +1,7 @@
 // Converts Artillery's CSV payloads to data tables and variables. Artillery identifies columns by position, and
 // converts numeric cells to numbers.
 
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import { parse } from "csv-parse/sync";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { decodeText } from "../../../common/text-encoding.ts";
@@ -14,6 +14,7 @@ import { takeName, variableName } from "../../../plan/syntax/template.ts";
 import { type Values, listOf, mapOf, mapTexts } from "../plan/values.ts";
 import type { Payload } from "../runtime/bundle.ts";
 import type { Place } from "./notes.ts";
+import { PayloadLines, runsOf } from "./payload-lines.ts";
 import { type Deferred, RESERVED, type Value } from "./scope.ts";
 import { type Environment, refuseSetting, setting } from "./templates.ts";
 
@@ -32,8 +33,14 @@ const KEYS = [
 /** A CSV file above this size is not inlined, to leave room within the plan's size limit for other tables and steps. */
 const MAX_INLINED_CHARS = 128 * 1024;
 
-/** Writes a table that is too large to inline to a file, and returns the path. It is null for `loadswarm convert`. */
-export type Store = ((jsonLines: string) => string) | null;
+/** Writes a table that is too large to inline to a file with this name, and returns the path. It is null for `loadswarm convert`. */
+export type Store = ((jsonLines: string, name: string) => string) | null;
+
+/** `lines` has the line at which each row begins. */
+interface Rows {
+  readonly rows: string[][];
+  readonly lines: readonly number[];
+}
 
 interface PayloadContext {
   readonly folder: string;
@@ -79,7 +86,7 @@ export class Payloads {
     const used = fields.slice(0, rows[0]!.length);
     const header = spec["skipHeader"] === true ? this.#columnsOfHeader(text, rows) : null;
     const columns = header ?? used.map((field) => takeName(variableName(field) || "column", this.taken));
-    const source = header === null ? this.#sourceOf(columns, rows, text.length, at) : { csv: path };
+    const source = header === null ? this.#sourceOf(columns, read, at) : { csv: path };
     this.tables[table] = at.gives({ ...source, order: spec["order"] === "sequence" ? "sequence" : "random" });
     for (const [i, field] of used.entries()) this.variables.set(field, valueOf(columns[i]!, casts ? rows : [], i));
   }
@@ -95,12 +102,21 @@ export class Payloads {
     return fields;
   }
 
-  #sourceOf(fields: readonly string[], rows: readonly string[][], sizeChars: number, at: Place): Values {
+  #sourceOf(
+    fields: readonly string[],
+    { path, text, rows, lines }: Rows & Record<"path" | "text", string>,
+    at: Place,
+  ): Values {
     const { store } = this.#context;
-    if (sizeChars <= MAX_INLINED_CHARS) return { fields, rows: rows.map((row) => row.slice(0, fields.length)) };
-    const line = (row: readonly string[]): string =>
+    // A converted plan is a file of its own, whose rows people edit.
+    const source = store === null ? {} : { source: { file: basename(path), lines: runsOf(lines) } };
+    if (text.length <= MAX_INLINED_CHARS)
+      return { fields, rows: rows.map((row) => row.slice(0, fields.length)), ...source };
+    // The stored file has the name of the payload and each row on its line, because failures are reported with both.
+    const line = (row: readonly string[], index: number): string =>
+      "\n".repeat(lines[index]! - (lines[index - 1] ?? 1)) +
       JSON.stringify(Object.fromEntries(fields.map((field, i) => [field, row[i]])));
-    if (store !== null) return { json: store(rows.map(line).join("\n")) };
+    if (store !== null) return { json: store(rows.map(line).join(""), basename(path)) };
     at.refuse("is too large to be written into the plan; give the file a header line and set skipHeader: true");
     return {};
   }
@@ -119,7 +135,8 @@ export function payloadsOf(
     if (read === null) return [];
     paths.push(read.whole);
     const { loadAll, name, order } = spec;
-    const table = { rows: typedRows(read.rows, spec), fields: read.fields };
+    const source = { file: basename(read.path), lines: runsOf(read.lines) };
+    const table = { rows: typedRows(read.rows, spec), fields: read.fields, source };
     const drawn = order === "sequence" ? "sequence" : "random";
     if (!loadAll) return [{ ...table, order: drawn }];
     if (typeof name === "string") return [{ ...table, name, order: order === undefined ? "all" : drawn }];
@@ -146,7 +163,7 @@ function readPayload(spec: Values, { folder, maxFilesBytes }: Omit<PayloadContex
     return null;
   }
   const rows = rowsOf(text, spec, at);
-  return rows === null ? null : { path, whole, text, rows, fields: listOf(spec["fields"]).map(String) };
+  return rows === null ? null : { path, whole, text, ...rows, fields: listOf(spec["fields"]).map(String) };
 }
 
 function isCast({ cast, options }: Values): boolean {
@@ -160,18 +177,24 @@ function typedRows(rows: string[][], spec: Values): (string | number)[][] {
 }
 
 /** Parses CSV as Artillery does. If that fails or finds only one column, other separators are tried. */
-function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
+function rowsOf(text: string, spec: Values, at: Place): Rows | null {
   const { cast: _, columns: __, ...options } = mapOf(spec["options"]);
   const [path, width] = [String(spec["path"]), listOf(spec["fields"]).length];
   let rows: string[][] = [];
   let fault = "has no rows";
+  const bytes = Buffer.from(text);
+  const found = new PayloadLines(bytes);
   try {
-    rows = parse(text, {
+    rows = parse(bytes, {
       skip_empty_lines: spec["skipEmptyLines"] !== false,
       from_line: spec["skipHeader"] === true ? 2 : 1,
       delimiter: String(spec["delimiter"] || ","),
       record_delimiter: ["\r\n", "\n", "\r"],
       ...(options as object),
+      on_record(cells: string[], { bytes: end }) {
+        found.add(cells, end);
+        return cells;
+      },
     });
   } catch (error) {
     fault = `is not CSV as Artillery reads it: ${(error as Error).message.slice(0, 200)}`;
@@ -184,17 +207,19 @@ function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
     at.note(
       `${path} has an empty row, so some virtual users get empty values, as under Artillery; remove the row unless you want that`,
     );
-  return guessed ?? (rows.length === 0 ? null : rows);
+  return guessed ?? (rows.length === 0 ? null : { rows, lines: found.lines });
 }
 
 /** Parses CSV with the first separator that gives every row at least `width` values. */
-function guessedRows(text: string, spec: Values, width: number): string[][] | null {
+function guessedRows(text: string, spec: Values, width: number): Rows | null {
   const { lines, declared = spec["delimiter"] } = firstLines(text);
   if (lines[0] === undefined) return null;
   for (const separator of declared ? [String(declared)] : SEPARATORS) {
     const read = readRecords(lines[0], separator);
-    const rows = valuesOf(read).slice(spec["skipHeader"] === true ? 1 : 0);
-    if (read.error === null && rows.length > 0 && rows.every((row) => row.length >= width)) return rows;
+    const first = spec["skipHeader"] === true ? 1 : 0;
+    const rows = valuesOf(read).slice(first);
+    if (read.error === null && rows.length > 0 && rows.every((row) => row.length >= width))
+      return { rows, lines: read.survey.records.slice(first).map(({ line }) => line) };
   }
   return null;
 }

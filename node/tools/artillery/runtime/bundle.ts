@@ -1,6 +1,7 @@
 // The contract between the loader of an Artillery file and the code that runs it.
 
 import type { PackageBundle } from "../../../engine/javascript/package-bundle.ts";
+import type { DataTable } from "../../../plan/types.ts";
 
 // An Artillery file is free-form, and hooks may put anything into its requests.
 // oxlint-disable-next-line typescript/no-explicit-any
@@ -40,6 +41,8 @@ export interface CompiledProcessor {
 export interface Payload {
   readonly rows: readonly (readonly unknown[])[];
   readonly fields: readonly string[];
+  /** A run that the previous release has published has none. */
+  readonly source?: DataTable["source"];
   readonly order: "sequence" | "random" | "all";
   /** With `loadAll`, the name of the variable that gets one row, or all rows if `order` is "all". */
   readonly name?: string;

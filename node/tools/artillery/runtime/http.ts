@@ -130,7 +130,7 @@ class RequestStep {
       else if (plugin === "metrics-by-endpoint" && endpoint !== "") this.#count(endpoint, result);
     }
     if (after.own.length > 0) await this.#callAll(after.own, [params, response], AFTER, user);
-    if (missed !== null) throw new Failure(this.#step.name, FAILED_CAPTURE, missed);
+    if (missed !== null) throw new Failure(this.#step.name, FAILED_CAPTURE, missed).after(result);
   }
 
   async #callAll(hooks: readonly string[], args: readonly unknown[], how: Convention, user: User): Promise<void> {
@@ -173,7 +173,10 @@ class RequestStep {
     }
     if (!options["reportFailuresAsErrors"] || verdicts.every(({ passed }) => passed)) return;
     const name = (options["useOnlyRequestNames"] && params["name"]) || params["url"];
-    throw new Failure(this.#step.name, `Failed expectations for request ${name}`, "an expectation failed");
+    throw new Failure(this.#step.name, `Failed expectations for request ${name}`, "an expectation failed").after({
+      request,
+      exchange,
+    });
   }
 
   #count(endpoint: string, { exchange }: Result): void {

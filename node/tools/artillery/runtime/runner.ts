@@ -2,7 +2,9 @@
 
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
+import { Actor, type RowSource } from "../../../common/actor.ts";
 import { Dealer } from "../../../engine/data/dealer.ts";
+import { rowSourceOf } from "../../../engine/data/row-source.ts";
 import { type Phase, type PhaseResult, agentVariables } from "../../../engine/resources.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -71,21 +73,20 @@ export class ArtilleryRunner implements Runner {
     const scope = this.#scope;
     const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu));
     const branch = this.#dealer.branchOf(k);
-    const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k);
+    // Each of Artillery's users is one iteration.
+    const actor = new Actor(vu, k);
+    const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k, actor);
     // The variables are compared ever more seldom, before and after the users 1, 2, 4, 8 and so on.
     const isCompared = Number.isInteger(Math.log2(++this.#users));
     if (isCompared) this.#compareOwnState();
-    const user = new User(
+    return new User(
       scope,
       session,
+      actor,
       context,
       this.#flows[branch]!,
       isCompared ? this.#namingOwnState(onEnd) : onEnd,
     );
-    // Each of Artillery's users is one iteration.
-    user.actor.vu = vu;
-    user.actor.iteration = k;
-    return user;
   }
 
   #compareOwnState(): void {
@@ -134,7 +135,8 @@ export async function runArtilleryPhase(
   const { promise, resolve } = Promise.withResolvers<unknown>();
   // A `before` that runs again begins without variables, as it did the first time.
   const contexts = new Contexts(scope, phase === "teardown");
-  const user = new User(scope, session, contexts.of(scenario, 0), flowOf(scenario, scope, {}), resolve);
+  const actor = new Actor();
+  const user = new User(scope, session, actor, contexts.of(scenario, 0, actor), flowOf(scenario, scope, {}), resolve);
   user.begin(null, monotonicMs());
   await promise;
   session.abortCalls();
@@ -193,6 +195,7 @@ class Contexts {
   readonly #functions: Loose;
   readonly #variables: readonly [string, unknown][];
   readonly #lists = new Map<Payload, unknown>();
+  readonly #sources = new Map<Payload, RowSource>();
   readonly #inherits: boolean;
   /** The variables that all users get, and the result of `before` from which they were made. */
   #common: { readonly setupData: string | null; readonly vars: Loose } | null = null;
@@ -201,16 +204,18 @@ class Contexts {
     this.#inherits = inherits;
     const { config, plugins } = scope;
     const fakes = "fake-data" in plugins ? fakeFunctions(config["fake-data"] || plugins["fake-data"] || {}) : {};
+    for (const [i, payload] of scope.test.bundle.payloads.entries())
+      this.#sources.set(payload, rowSourceOf(i === 0 ? "payload" : `payload${i + 1}`, payload));
     this.#scope = scope;
     this.#functions = { ...fakes, ...FUNCTIONS };
     this.#variables = Object.entries(config["variables"] ?? {});
   }
 
-  /** `k` is the virtual user's sequence number, counted across all agents. */
-  of(scenario: Loose, k: number): User["context"] {
+  /** `k` is the virtual user's sequence number, counted across all agents. `actor` gets its rows. */
+  of(scenario: Loose, k: number, actor: Actor): User["context"] {
     const { config, test } = this.#scope;
     const vars: Loose = { ...this.#commonVariables() };
-    for (const payload of test.bundle.payloads) this.#read(payload, k, vars);
+    for (const payload of test.bundle.payloads) this.#read(payload, k, vars, actor);
     for (const [name, value] of this.#variables) vars[name] = Array.isArray(value) ? sampleOf(value) : value;
     const uid = (vars["$uuid"] = randomUUID());
     const funcs: Loose = Object.create(this.#functions);
@@ -243,14 +248,16 @@ class Contexts {
     return vars;
   }
 
-  #read(payload: Payload, k: number, vars: Loose): void {
+  #read(payload: Payload, k: number, vars: Loose, actor: Actor): void {
     const { rows, fields, order, name } = payload;
     if (order === "all") {
       const named = (row: readonly unknown[]): Loose => Object.fromEntries(fields.map((field, i) => [field, row[i]]));
       vars[name!] = this.#lists.getOrInsertComputed(payload, () => (fields.length === 0 ? rows : rows.map(named)));
       return;
     }
-    const row = order === "sequence" ? rows[k % rows.length]! : sampleOf(rows);
+    const index = order === "sequence" ? k % rows.length : Math.floor(Math.random() * rows.length);
+    const row = rows[index]!;
+    actor.use(this.#sources.get(payload)!, index);
     if (name !== undefined) vars[name] = row;
     else for (let i = 0; i < fields.length; i++) vars[fields[i]!] = row[i];
   }

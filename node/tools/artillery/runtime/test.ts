@@ -181,7 +181,10 @@ export class Scope {
   /** Returns the arguments for a step's `Operation`. Pass `isReserved: false` if the processor's code chose `name`. */
   baseOf(name: string, protocol: "http" | "ws", own: Readonly<Record<string, string>>, isReserved = true) {
     const { context } = this;
-    const failures = new StepFailures(context.arena.series, this.name, name, NO_EVALUATION, isReserved);
+    // A user that a step ends is compared with the instances that have served the step, so both have one recorder.
+    const failures = isReserved
+      ? this.failuresOf(name)
+      : new StepFailures(context.arena.series, this.name, name, NO_EVALUATION, false);
     const driver = context.protocols.driverOf(protocol);
     const ofScenario = this.plan.scenarios.find((each) => each.name === this.name)?.tags;
     const tags: Tag[] = reservedTags({ ...ofScenario, ...own, scenario: this.name, protocol });

@@ -41,9 +41,10 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
     const sent = jar ? withCookies(request, await jar["getCookieString"](url), step) : request;
     const takesTurns = sent.http?.streams === undefined;
     const exchange = await (takesTurns ? user.sendInTurn(step, sent) : user.send(step, sent));
+    const cause = { request: sent, exchange };
     if (exchange.error !== null) {
       const reason = exchange.reason();
-      throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);
+      throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason).after(cause);
     }
     const cookies = exchange.values!("set-cookie");
     const stored =
@@ -54,13 +55,14 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
       return { request: sent, exchange, hops };
     // After a final response Artillery has gone on before its client reports such a cookie.
     if (stored.some(({ status }) => status === "rejected"))
-      throw new Failure(step.name, REFUSED, "a redirect sets a cookie that the jar refuses");
-    if (hops.length > maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
+      throw new Failure(step.name, REFUSED, "a redirect sets a cookie that the jar refuses").after(cause);
+    if (hops.length > maxRedirects)
+      throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects").after(cause);
     // Unlike a browser, Artillery's client repeats a POST after 301 and 302.
     const keepsMethod = exchange.status !== 303;
     // It also repeats the cookies within an origin if the jar has none for the next URL, as after a logout.
     const next = redirected(keepsMethod ? { ...sent, method: "PUT" } : sent, exchange, HTTP_ORIGINS);
-    if ("reason" in next) throw new Failure(step.name, "ERR_INVALID_URL", next.reason);
+    if ("reason" in next) throw new Failure(step.name, "ERR_INVALID_URL", next.reason).after(cause);
     request = keepsMethod ? { ...next, method: request.method } : next;
   }
 }

@@ -1,7 +1,7 @@
 // One Artillery virtual user, which loadswarm runs as one iteration. It sends requests, calls the processor's
 // functions, and reports its end exactly once.
 
-import { Actor } from "../../../common/actor.ts";
+import type { Actor } from "../../../common/actor.ts";
 import { type Connections, INTERRUPTED, owners, type RequestSender } from "../../../engine/javascript/owners.ts";
 import type { CallSeries } from "../../../engine/session/measured-call.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
@@ -32,12 +32,19 @@ export class Failure {
   readonly reason: string;
   /** The stack trace. Set only if the processor's code caused the failure. */
   readonly stack: string | null;
+  /** The request that has led to the failure, with its outcome unless it has only opened a connection. */
+  cause: { readonly request: PreparedRequest; readonly exchange?: Exchange } | null = null;
 
   constructor(source: string, code: string, reason = code, stack: string | null = null) {
     this.source = source;
     this.code = code;
     this.reason = reason;
     this.stack = stack;
+  }
+
+  after(cause: Failure["cause"]): this {
+    this.cause = cause;
+    return this;
   }
 }
 
@@ -58,7 +65,7 @@ export class User implements Iteration, Owner, RequestSender {
   onEnded: OnEnded | null = null;
   isRefused = false;
   readonly vu: number;
-  readonly actor = new Actor();
+  readonly actor: Actor;
   readonly scope: Scope;
   readonly session: Session;
   /** The `context` argument that the processor's functions receive. */
@@ -85,10 +92,11 @@ export class User implements Iteration, Owner, RequestSender {
   #called = "processor";
   #openCalls = 0;
 
-  constructor(scope: Scope, session: Session, context: User["context"], flow: Task, onEnd: OnEnded) {
+  constructor(scope: Scope, session: Session, actor: Actor, context: User["context"], flow: Task, onEnd: OnEnded) {
     this.vu = session.vu;
     this.scope = scope;
     this.session = session;
+    this.actor = actor;
     this.context = context;
     this.#flow = flow;
     this.#onEnd = onEnd;
@@ -337,12 +345,13 @@ export class User implements Iteration, Owner, RequestSender {
       scope.metrics.count("vusers.completed");
       scope.metrics.observe("vusers.session_length", endMs - this.#startMs);
     } else {
-      const { source, code, reason, stack } = failure;
+      const { source, code, reason, stack, cause } = failure;
       session.abortCalls();
       scope.metrics.count(`errors.${code}`);
-      scope
-        .failuresOf(source)
-        .unsent(stack === null ? "iteration_failed" : "exception", reason, this.actor, stack ?? "");
+      const [failures, kind] = [scope.failuresOf(source), stack === null ? "iteration_failed" : "exception"] as const;
+      if (cause === null) failures.unsent(kind, reason, this.actor, stack ?? "");
+      else if (cause.exchange) failures.ofExchange(kind, reason, cause.request, cause.exchange);
+      else failures.ofConnection(kind, reason, cause.request, this.actor);
       if (stack === null) scope.context.observer?.onFailed?.(source, reason);
       else scope.logOnce(stack, "error");
     }

@@ -67,7 +67,9 @@ async function converse(written: Loose, link: Link, user: User): Promise<void> {
     metrics.count("websocket.messages_sent");
     metrics.tick("websocket.send_rate");
     if (!link.isOpen)
-      throw new Failure(NAME, "WebSocket is not open: readyState 3 (CLOSED)", "the connection is closed");
+      throw new Failure(NAME, "WebSocket is not open: readyState 3 (CLOSED)", "the connection is closed").after(
+        link.opening,
+      );
     await link.send(typeof message === "object" ? JSON.stringify(message) : String(message ?? ""));
   }
   if (!waits) return;
@@ -78,11 +80,11 @@ async function converse(written: Loose, link: Link, user: User): Promise<void> {
       resolve(data.toString());
     });
   });
-  if (text === null) throw new Failure(NAME, "response timeout");
+  if (text === null) throw new Failure(NAME, "response timeout").after(link.opening);
   metrics.count("websocket.messages_received");
   metrics.tick("websocket.receive_rate");
   const missed = applyCaptures(written, parsed(text)?.value ?? text, {}, user);
-  if (missed !== null) throw new Failure(NAME, FAILED_CAPTURE, missed);
+  if (missed !== null) throw new Failure(NAME, FAILED_CAPTURE, missed).after(link.opening);
 }
 
 /** Records a WebSocket handshake. As in a k6 script, it does not count as an HTTP request. */
@@ -111,6 +113,8 @@ class Handshake extends Operation {
 class Link implements Adopter, Waiter {
   /** A processor gets this object as `context.ws`. It imitates the common members of the `ws` package's WebSocket. */
   readonly socket: EventEmitter & Loose = new EventEmitter().setMaxListeners(0);
+  /** The examples of the connection's failures show its handshake. */
+  opening: { readonly request: PreparedRequest } | null = null;
   readonly #user: User;
   readonly #handshake: Handshake;
   readonly #held: (() => void)[] = [];
@@ -156,7 +160,7 @@ class Link implements Adopter, Waiter {
     if (options.auth) headers["authorization"] ??= `Basic ${Buffer.from(String(options.auth)).toString("base64")}`;
     const compresses = Boolean(options.perMessageDeflate);
     const protocols = [...listOf(subprotocols), ...(inHeader?.split(",") ?? [])].map((name) => String(name).trim());
-    const exchange = await this.#user.send(this.#handshake, {
+    const request: PreparedRequest = {
       method: "GET",
       origin: url.origin,
       path: url.pathname + url.search,
@@ -166,10 +170,16 @@ class Link implements Adopter, Waiter {
       keepBody: true,
       network: scope.networks.of(options, options.proxy?.url),
       message: { awaitsReply: false, settings: { subprotocols: protocols, compresses, adopter: this } },
-    });
+    };
+    this.opening = { request };
+    const exchange = await this.#user.send(this.#handshake, request);
     if (this.#connection !== null) return;
-    if (exchange.status > 0) throw new Failure(NAME, `Unexpected server response: ${exchange.status}`);
-    throw new Failure(NAME, artilleryErrorCode(exchange.error ?? "other", exchange.reason()), exchange.reason());
+    if (exchange.status > 0)
+      throw new Failure(NAME, `Unexpected server response: ${exchange.status}`).after({ request, exchange });
+    throw new Failure(NAME, artilleryErrorCode(exchange.error ?? "other", exchange.reason()), exchange.reason()).after({
+      request,
+      exchange,
+    });
   }
 
   /** Resolves when the message has been written. */
