@@ -22,6 +22,7 @@ import { type Measured, RunReport } from "../recording/report.ts";
 import { SecondCounter } from "../recording/second-counter.ts";
 import { TargetWatch } from "../recording/target-watch.ts";
 import { WarmUp } from "../recording/warm-up.ts";
+import { Evidence } from "../session/evidence.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { type AboutNumbers, ChildRanges } from "./child-ranges.ts";
@@ -101,6 +102,7 @@ export class ChildLoad {
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
       if (test.credentials) arena.series.credentials = test.credentials;
+      Evidence.of(arena.series).ofLoad(plan, (swarmMs) => swarmMs);
       const { warmUpMs } = plan;
       const isInWarmUp = (atMs: number): boolean => atMs < startAtMs + warmUpMs!;
       if (warmUpMs !== undefined) arena.series.warmUp = new WarmUp(isInWarmUp, () => this.#batchBeganMs);
@@ -163,7 +165,10 @@ export class ChildLoad {
     const { series } = part.arena;
     const tags = reservedTags({ name: `${this.#test.subject}'s process`, status: "0", kind: PROCESS_CRASH });
     const reason = { name: "reason", value: crash, isReserved: false };
-    series.failure(series.intern(seriesKey(FAILURES, [...tags, reason]), "failures"));
+    const slot = series.intern(seriesKey(FAILURES, [...tags, reason]), "failures");
+    const [evidence, atMs] = [Evidence.of(series), this.#host.clock.nowMs()];
+    series.failure(slot);
+    if (evidence.failed(slot, atMs)) evidence.addExample({ atMs, status: 0 });
   }
 
   take(index: number, worker: Worker, batch: ChildBatch): void {
@@ -257,6 +262,7 @@ export class ChildLoad {
   }
 
   measure(): Measured {
+    this.#flushEvidence();
     return this.#report.measure(this.#assignment);
   }
 
@@ -347,9 +353,14 @@ export class ChildLoad {
    * last.
    */
   #snapshot(done: boolean): Snapshot & WithRanges {
+    this.#flushEvidence();
     const ranges = this.#ranges?.report(done);
     const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };
     return ranges === undefined ? snapshot : { ...snapshot, ranges };
+  }
+
+  #flushEvidence(): void {
+    for (const { arena } of this.#parts) Evidence.of(arena.series).flush();
   }
 
   #count(part: Part, atMs: number): void {

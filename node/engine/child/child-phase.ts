@@ -1,12 +1,14 @@
 // Runs setup or teardown in a process of the test, and records what that process reports meanwhile.
 
+import { credentialsOfSetup } from "../../plan/credentials/sources.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { allocateArena, Arena } from "../recording/arena.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { type PhaseResult, type RunInputs, withSetupText } from "../resources.ts";
+import { Evidence } from "../session/evidence.ts";
 import { cleanerOf } from "../threads/log.ts";
-import { failedPhase, type PhaseJob } from "../threads/phase.ts";
+import { failedPhase, maskedAfterwards, type PhaseJob } from "../threads/phase.ts";
 import type { ChildBatch, ChildTest, FromChild } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
@@ -23,11 +25,16 @@ export class ChildPhase {
   readonly result: Promise<PhaseResult>;
   readonly #record: (batch: ChildBatch) => void;
   readonly #end = Promise.withResolvers<PhaseResult>();
+  /** The credentials in the result of setup. */
+  #credentials: readonly string[] = [];
 
   constructor({ phase, plan, inputs }: PhaseJob, test: ChildTest, worker: Worker, signal: AbortSignal) {
     const memory = allocateArena(shapeOf(plan));
     const arena = new Arena(shapeOf(plan), memory);
     if (test.credentials) arena.series.credentials = test.credentials;
+    const evidence = Evidence.of(arena.series);
+    evidence.keepsSamples = plan.samples !== false;
+    evidence.swarmOf = (swarmMs) => swarmMs;
     const recorder = test.recorderOf(arena, phase);
     this.#record = (batch) => {
       recorder.record(batch, 0, Date.now());
@@ -50,15 +57,20 @@ export class ChildPhase {
     this.result = packed.then((end) => {
       clearTimeout(timer);
       signal.removeEventListener("abort", cancel);
+      evidence.flush();
       const reader = new SeriesReader();
       reader.add(memory.series);
-      return { ...end, error: cleanerOf()(test.shown(end.error)), series: reader.bounded(true) };
+      const series = maskedAfterwards(reader.bounded(true), this.#credentials);
+      return { ...end, error: cleanerOf()(test.shown(end.error)), series };
     });
   }
 
   take(message: Extract<FromChild, { kind: "batch" | "phaseEnded" }>): void {
     if (message.kind === "batch") this.#record(message);
     else if (message.error !== null) this.#end.resolve(failedPhase(message.error));
-    else this.#end.resolve({ outcome: "passed", data: message.data, error: "", series: [] });
+    else {
+      if (message.data !== null) this.#credentials = credentialsOfSetup(message.data);
+      this.#end.resolve({ outcome: "passed", data: message.data, error: "", series: [] });
+    }
   }
 }

@@ -35,6 +35,7 @@ import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { AboutNumbers } from "./child-ranges.ts";
 import type { Command, OnOutput } from "./process.ts";
 import type { RunFolder, Uses } from "./run-folder.ts";
+import type { SlowSighting } from "./sightings.ts";
 
 /** What happened in a process during the `elapsedMs` before `atMs`. Each tool extends this with its results. */
 export interface ChildBatch {
@@ -63,6 +64,7 @@ export interface ChildBatch {
   readonly addedMs?: readonly number[];
   /** The length of each period in which the process was kept from running. */
   readonly pausesMs?: readonly number[];
+  readonly slowest?: readonly SlowSighting[];
   readonly heldBack?: readonly HeldBack[];
   /** The `version` of the latest "ranges", if the process has nothing left to do. */
   readonly idleVersion?: number;

@@ -51,6 +51,13 @@ export class Instance implements ServingInstance {
     exchange.hasFailedCheck = true;
   }
 
+  /** Records a response to a child process, of which only the duration tells whether it belongs to the warm-up. */
+  addOfChild(isFailed: boolean, durationMs: number, interval: number): void {
+    this.#series.warmUp?.requestTook(durationMs);
+    this.add(isFailed, durationMs, interval);
+    this.#series.warmUp?.requestTook(0);
+  }
+
   add(isFailed: boolean, durationMs: number, interval: number): void {
     const series = this.#series;
     series.hit(this.#slots.failed, isFailed);
@@ -80,14 +87,9 @@ export class Instances {
     return instance === null || exchange.error === "generator" ? undefined : instance;
   }
 
-  /** Returns a function that records responses of a child process, whose header had this `value`. */
-  recorderOf(url: string, value: string, isFailed: boolean, interval: number): (durationMs: number) => void {
-    const instance = this.#ofValue(URL.parse(url)?.origin ?? "", value);
-    return (durationMs) => {
-      this.#series.warmUp?.requestTook(durationMs);
-      instance.add(isFailed, durationMs, interval);
-      this.#series.warmUp?.requestTook(0);
-    };
+  /** Returns the instance whose header had this `value` in a response to a child process. */
+  ofChild(url: string, value: string): Instance {
+    return this.#ofValue(URL.parse(url)?.origin ?? "", value);
   }
 
   #ofPeer(origin: string, peer: Peer | null | undefined): Instance | null {

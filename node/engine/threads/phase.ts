@@ -59,7 +59,7 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
     ...end,
     // The text of a crash has not been masked by the thread.
     error: end.error && cleanerOf(maskOf(Object.values(job.inputs.secrets), credentialsOfPlan(job.plan)))(end.error),
-    series: mergeSeries(masked(reader.bounded(true), credentials), timingsOf(job.plan, memory)),
+    series: mergeSeries(maskedAfterwards(reader.bounded(true), credentials), timingsOf(job.plan, memory)),
   };
 }
 
@@ -75,7 +75,7 @@ function timingsOf(plan: Plan, memory: ArenaMemory): readonly Series[] {
 }
 
 /** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */
-function masked(recorded: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
+export function maskedAfterwards(recorded: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
   if (credentials.length === 0) return recorded;
   const known = new Credentials().addOfSetup(credentials);
   const series = withMaskedExamples(recorded, known.mask);

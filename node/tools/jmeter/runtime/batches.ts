@@ -1,6 +1,8 @@
 // Converts the batches of results from a JMeter process to the same metrics that any other run records.
 
+import { ChildEvidence } from "../../../engine/child/child-evidence.ts";
 import type { ChildBatch } from "../../../engine/child/contract.ts";
+import type { Sighting } from "../../../engine/child/sightings.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { TargetWatch } from "../../../engine/recording/target-watch.ts";
 import type { Phase } from "../../../engine/resources.ts";
@@ -31,13 +33,15 @@ interface Tally {
     | SampleKey
     | readonly [kind: "started" | "completed" | "interrupted" | "ended" | "stoppedTest", scenario: number]
     | readonly [kind: "died", scenario: number, reason: string]
-    | readonly [kind: "instance", scenario: number, origin: string, name: string, isFailed: boolean]
+    | readonly [kind: "instance", scenario: number, origin: string, name: string, isFailed: boolean, label: string]
     | readonly [kind: "assertion", scenario: number, label: string, name: string]
     | readonly [kind: "transaction", scenario: number, label: string, failure: string | null];
   /** How often each value occurred. A value is a time in ms, or 1 for a passed assertion. */
   readonly values: Readonly<Record<string, number>>;
   readonly sent: number;
   readonly received: number;
+  /** A key that stands for failures has one for each. */
+  readonly sightings: readonly Sighting[];
 }
 
 /** For a failed request, JMeter's response code names the exception. The first matching pattern gives the error kind. */
@@ -62,6 +66,7 @@ export class BatchRecorder {
   readonly #selected: ReadonlySet<string>;
   /** The target's instances, for each scenario. */
   readonly #instances: readonly Instances[];
+  readonly #evidence: ChildEvidence;
   readonly #announced = new Set<number>();
 
   constructor(arena: Arena, plan: Plan, part: Phase | GroupStarts, shown: (text: string) => string) {
@@ -70,17 +75,22 @@ export class BatchRecorder {
     this.#part = part;
     this.#shown = shown;
     this.#instances = plan.scenarios.map(({ name }) => new Instances(arena.series, name, plan.backendHeader));
+    this.#evidence = new ChildEvidence(arena.series);
     this.#selected = new Set(plan.thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }
 
   record(batch: ChildBatch & { readonly tallies: readonly Tally[] }, interval: number, atMs: number): number {
     const { series } = this.#arena;
     let shortestMs = Number.POSITIVE_INFINITY;
-    for (const tally of batch.tallies) {
+    this.#evidence.begin(batch, atMs);
+    // The failures refer to the instances, so those come first.
+    const isLater = ({ key }: Tally): number => Number(key[0] !== "instance");
+    for (const tally of batch.tallies.toSorted((a, b) => isLater(a) - isLater(b))) {
       const recordOne = this.#recorderOf(tally, interval, atMs);
       for (const [value, count] of Object.entries(tally.values)) for (let i = 0; i < count; i++) recordOne(+value);
       if (tally.key[0] === "sample") for (const ms of Object.keys(tally.values)) shortestMs = Math.min(shortestMs, +ms);
     }
+    this.#evidence.slow(batch);
     for (const [name, waitedMs] of batch.waiting ?? []) TargetWatch.of(series).endpoint(name).inFlight(waitedMs, atMs);
     for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", -1, {}, { host }), 1);
     for (const [scenario, startMs] of typeof this.#part === "string" ? [] : this.#part.startsMs.entries()) {
@@ -104,7 +114,7 @@ export class BatchRecorder {
     }
     if (key[0] === "transaction") {
       const slot = this.#slot(GROUP_DURATION, "trend", scenario, {}, { group: `::${key[2]}` });
-      const failure = key[3] === null ? null : this.#failure(scenario, "check", key[3], "0", { name: key[2] });
+      const failure = key[3] === null ? null : this.#failure(tally, "check", key[3], "0", { name: key[2] });
       return (ms) => {
         series.observe(slot, ms);
         if (failure !== null) series.failure(failure);
@@ -114,16 +124,26 @@ export class BatchRecorder {
     // Loops in setup and teardown do not count as iterations of the run.
     if (typeof part === "string" || scenario < 0) return () => {};
     switch (key[0]) {
-      case "instance":
-        return this.#instances[scenario]!.recorderOf(key[2], key[3], key[4], interval);
+      case "instance": {
+        const instance = this.#instances[scenario]!.ofChild(key[2], key[3]);
+        this.#evidence.served(
+          { scenario, name: key[5] },
+          key[3],
+          instance,
+          Object.values(tally.values).reduce((a, b) => a + b),
+        );
+        return (ms) => instance.addOfChild(key[4], ms, interval);
+      }
       case "started":
         return () => arena.started(scenario, interval, null);
       case "completed":
         return (ms) => arena.completed(scenario, ms);
       case "interrupted":
         return () => arena.interrupted(scenario);
-      case "died":
-        return () => series.failure(this.#failure(scenario, "test_fail", key[2], "0", {}));
+      case "died": {
+        const slot = this.#failure(tally, "test_fail", key[2], "0", {});
+        return () => series.failure(slot);
+      }
       case "ended":
         return () => {
           part.stoppedHere[scenario]!++;
@@ -132,8 +152,9 @@ export class BatchRecorder {
     }
   }
 
-  #samples(key: SampleKey, { sent, received }: Tally, interval: number, atMs: number): (ms: number) => void {
+  #samples(key: SampleKey, tally: Tally, interval: number, atMs: number): (ms: number) => void {
     const [, scenario, name, method, code, error, failure] = key;
+    const { sent, received } = tally;
     const { series } = this.#arena;
     const status = /^\d{1,3}$/.test(code) ? code : "0";
     // Non-HTTP samplers report their own errors with code 500, which must not count as a status from the target.
@@ -151,7 +172,7 @@ export class BatchRecorder {
     // Assertions also fail when there was no response. In that case, report the connection error instead.
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
-    const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });
+    const failed = error === null ? null : this.#failure(tally, kind, reason!, status, { name, method });
     const watched = TargetWatch.of(series).endpoint(name);
     return (ms) => {
       watched.finished(ms, atMs, isOwnCode ? 0 : Number(status), error === null ? null : kind);
@@ -164,9 +185,12 @@ export class BatchRecorder {
     };
   }
 
-  #failure(scenario: number, kind: string, text: string, status: string, texts: Tags): number {
+  /** Records the evidence of a tally's failures, and returns the slot in which the caller counts them. */
+  #failure({ key: [, scenario], sightings }: Tally, kind: string, text: string, status: string, texts: Tags): number {
     const reason = maskCredentials(this.#shown(text), null);
-    return this.#slot(FAILURES, "failures", scenario, { status, kind }, { ...texts, reason });
+    const slot = this.#slot(FAILURES, "failures", scenario, { status, kind }, { ...texts, reason });
+    this.#evidence.failed(slot, { scenario, name: texts["name"] ?? "", status: Number(status) }, sightings);
+    return slot;
   }
 
   #slot(metric: string, type: SeriesType, scenario: number, fixed: Tags = {}, texts: Tags = {}): number {

@@ -6,6 +6,7 @@ import { ChildEngine } from "../../../engine/child/child-engine.ts";
 import type { ChildTest } from "../../../engine/child/contract.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { RunFolder } from "../../../engine/child/run-folder.ts";
+import { sightingSettingsOf } from "../../../engine/child/sightings.ts";
 import type { Variables } from "../../../engine/programs/program.ts";
 import { Credentials } from "../../../engine/recording/credentials.ts";
 import { agentVariables, type RunInputs } from "../../../engine/resources.ts";
@@ -105,6 +106,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
       results,
       acceptsLocal,
       backendHeader: plan.backendHeader,
+      sightings: sightingSettingsOf(plan),
       sharesValues: settings.sharesValues,
     }),
     usersAt: (elapsedMs) => starts.at(elapsedMs),

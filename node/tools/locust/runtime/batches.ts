@@ -1,5 +1,6 @@
 // Converts the batches of results from one Python process to the same metrics that any other run records.
 
+import { ChildEvidence } from "../../../engine/child/child-evidence.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { TargetWatch } from "../../../engine/recording/target-watch.ts";
 import { UrlNames } from "../../../engine/recording/url-names.ts";
@@ -45,9 +46,13 @@ function floatsOf(text: Floats): Float64Array {
   return new Float64Array(new Uint8Array(Buffer.from(text, "base64")).buffer);
 }
 
+/** Returns the name under which the requests of a step are compared. Every name that looks like a path is grouped. */
+const stepOf = (name: string): string => (/^(?:\/|https?:\/\/)/.test(name) ? endpointOf(name) : name);
+
 export class BatchRecorder {
   readonly #arena: Arena;
   readonly #instances: Instances;
+  readonly #evidence: ChildEvidence;
   readonly #urls = new UrlNames(MAX_URL_SERIES);
   /** The `tag=value` pairs that thresholds refer to. Their series are kept even if there are too many request names. */
   readonly #selected: ReadonlySet<string>;
@@ -64,6 +69,7 @@ export class BatchRecorder {
     this.#resetAfter = settingsOf(plan).resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
     this.#arena = arena;
     this.#instances = new Instances(arena.series, LOCUST_SCENARIO, plan.backendHeader);
+    this.#evidence = new ChildEvidence(arena.series);
     this.#selected = new Set(thresholds.flatMap(({ tags }) => selectedTags(tags).map((tag) => tag.join("="))));
   }
 
@@ -73,21 +79,21 @@ export class BatchRecorder {
     for (let i = 0; i < batch.started; i++) arena.started(0, interval, null);
     for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
     for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
+    this.#evidence.begin(batch, atMs);
+    if (this.#resetAfter === null) this.#served(batch, interval);
     let shortestMs = Number.POSITIVE_INFINITY;
     for (const entry of batch.requests)
       shortestMs = Math.min(shortestMs, this.#requests(entry, interval, this.#resetAfter === null));
     this.#watch(batch, atMs);
-    for (const [origin, name, isFailed, timesMs] of this.#resetAfter === null ? batch.instances : []) {
-      const record = this.#instances.recorderOf(origin, name, isFailed, interval);
-      for (const ms of floatsOf(timesMs)) record(ms);
-    }
+    if (this.#resetAfter === null) this.#evidence.slow(batch);
     if (batch.spawned !== null && batch.spawned >= this.#resetAfter!) this.#resetAfter = null;
-    for (const [name, text, place, traceback, count] of batch.exceptions) {
+    for (const [name, text, place, traceback, sightings] of batch.exceptions) {
       const reason = this.#messageOf(text) + (place === "" ? "" : ` (${place})`);
       const end = this.#shown(traceback).slice(-MAX_TRACEBACK_LENGTH);
       const texts = { name, reason, traceback: maskCredentials(end, null) };
       const slot = this.#slot(FAILURES, "failures", { status: "0", kind: "exception" }, texts);
-      for (let i = 0; i < count; i++) series.failure(slot);
+      for (let i = 0; i < sightings.length; i++) series.failure(slot);
+      this.#evidence.failed(slot, { scenario: 0, name, status: 0 }, sightings);
     }
     for (const [flow, hasThrown, count] of batch.classes)
       series.add(this.#slot(FLOW_ITERATIONS, "counter", { flow, thrown: String(hasThrown) }, {}), count);
@@ -101,9 +107,17 @@ export class BatchRecorder {
     return shortestMs;
   }
 
+  #served({ instances }: Batch, interval: number): void {
+    for (const [origin, value, isFailed, name, timesMs] of instances) {
+      const [instance, times] = [this.#instances.ofChild(origin, value), floatsOf(timesMs)];
+      for (const ms of times) instance.addOfChild(isFailed, ms, interval);
+      this.#evidence.served({ scenario: 0, name: stepOf(name) }, value, instance, times.length);
+    }
+  }
+
   /** Returns the shortest duration of those that are counted. */
   #requests(entry: Batch["requests"][number], interval: number, isCounted: boolean): number {
-    const [method, name, code, error, bytes, timesMs, isUnnamed = false] = entry;
+    const [method, name, code, error, bytes, timesMs, isUnnamed, sightings] = entry;
     const arena = this.#arena;
     const times = floatsOf(timesMs);
     for (let i = 0; i < times.length; i++) arena.requestEnded(interval, error !== null);
@@ -129,6 +143,7 @@ export class BatchRecorder {
       if (failure !== null) arena.series.failure(failure);
     }
     arena.series.warmUp?.requestTook(0);
+    if (failure !== null) this.#evidence.failed(failure, { scenario: 0, name: stepOf(name), status: code }, sightings);
     return shortestMs;
   }
 

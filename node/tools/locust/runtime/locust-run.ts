@@ -5,6 +5,7 @@ import { printableLines } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
 import type { Command, OnOutput } from "../../../engine/child/process.ts";
+import { sightingSettingsOf } from "../../../engine/child/sightings.ts";
 import type { Letter } from "../../../engine/mailbox/mail-schema.ts";
 import type { ProgramSettings } from "../../../engine/programs/program.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
@@ -93,6 +94,7 @@ export class LocustRun implements ChildTest {
       index,
       zone: this.#zone,
       backendHeader: this.#plan.backendHeader ?? null,
+      sightings: sightingSettingsOf(this.#plan),
       guard: networksOf(this.#options.guard),
       kept: this.#kept.get(index) ?? null,
     };

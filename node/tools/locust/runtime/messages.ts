@@ -1,6 +1,7 @@
 // Defines the messages of python/loadswarm_locust/worker.py. They extend the common ones in child/contract.ts.
 
 import type { ChildBatch } from "../../../engine/child/contract.ts";
+import type { Sighting } from "../../../engine/child/sightings.ts";
 
 /** Users numbered `first` and higher belong to one of `classes`. Null means all selected classes. */
 export type Layer = readonly [first: number, classes: readonly string[] | null];
@@ -27,11 +28,24 @@ export interface Batch extends ChildBatch {
     error: string | null,
     bytes: number,
     timesMs: Floats,
-    isUnnamed?: boolean,
+    isUnnamed: boolean,
+    failures: readonly Sighting[],
   ])[];
   /** The same requests by the value of the plan's `backendHeader`, if it has one. */
-  readonly instances: readonly (readonly [origin: string, name: string, isFailed: boolean, timesMs: Floats])[];
-  readonly exceptions: readonly (readonly [fn: string, text: string, place: string, traceback: string, n: number])[];
+  readonly instances: readonly (readonly [
+    origin: string,
+    name: string,
+    isFailed: boolean,
+    step: string,
+    timesMs: Floats,
+  ])[];
+  readonly exceptions: readonly (readonly [
+    fn: string,
+    text: string,
+    place: string,
+    traceback: string,
+    sightings: readonly Sighting[],
+  ])[];
   /** `started`, `interrupted` and `completedMs` describe iterations. An iteration is a task and the wait after it. */
   readonly started: number;
   readonly interrupted: number;

@@ -3,6 +3,7 @@
 import json
 import sys
 from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import gevent
 from gevent.event import Event
@@ -33,7 +34,9 @@ class Holder(User):
 environment = Environment(user_classes=[Holder])
 environment.create_local_runner()
 loaded = SimpleNamespace(environment=environment, all_classes={"Holder": Holder})
-runner = AgentRunner(loaded, Results(), {"settings": {}, "index": 0})
+runner = AgentRunner(
+    loaded, Results(MagicMock(slow_from_ms=float("inf"), take_slowest=list)), {"settings": {}, "index": 0}
+)
 runner._take({"kind": "lease", "untilMs": float("inf")})
 halves = [{"low": low, "width": CIRCLE // 2} for low in (0, CIRCLE // 2)]
 runner._deals = deals = [(WHOLE, halves)] if sys.argv[1] == "dealt" else []

@@ -5,6 +5,7 @@ import math
 import socket
 import sys
 from types import SimpleNamespace
+from unittest.mock import MagicMock
 
 import gevent
 from gevent.pywsgi import WSGIServer
@@ -66,7 +67,9 @@ classes = {
 environment = Environment(user_classes=[*classes.values()], host=f"http://127.0.0.1:{target.server_port}")
 environment.create_local_runner()
 loaded = SimpleNamespace(environment=environment, all_classes=classes)
-runner = AgentRunner(loaded, Results(), {"settings": {"shape": None}, "index": 0})
+runner = AgentRunner(
+    loaded, Results(MagicMock(slow_from_ms=float("inf"), take_slowest=list)), {"settings": {"shape": None}, "index": 0}
+)
 gevent.spawn(runner._drive)
 
 

@@ -153,7 +153,11 @@ public final class Elements {
     @Override
     public void iterationStart(LoopIterationEvent event) {
       if (table == null) open();
-      String[] values = Failable.get(() -> table.row(sequence.take(user), csv.getRecycle()));
+      long number = sequence.take(user);
+      Table.Row row = Failable.get(() -> table.row(number, csv.getRecycle()));
+      // If each thread reads the file from its start, a late row does not make the early ones less common.
+      user.actor.use(table, row, sequence.isPerThread ? number + 1 : Long.MAX_VALUE);
+      String[] values = row.values();
       for (int i = 0; i < names.length && i < values.length; i++) variables().put(names[i].trim(), values[i]);
       if (values.length > 0) return;
       if (csv.getStopThread()) throw new JMeterStopThreadException("End of file: " + csv.getFilename());

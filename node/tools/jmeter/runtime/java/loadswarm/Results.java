@@ -22,18 +22,21 @@ final class Results {
   /** Counts how often each value has occurred. Times are whole milliseconds in JMeter, so they repeat. */
   private static final class Tally {
     final Map<Long, Integer> times = new HashMap<>();
+    final List<Object> sightings = new ArrayList<>();
     long sent;
     long received;
   }
 
   final Stalls stalls = new Stalls();
+  final Sightings sightings;
   private final boolean writesFile;
   /** Matches the response header that names the target's instance, if the plan has one. */
   private final Pattern backendLine;
   private final StringWriter lines = new StringWriter();
   private Map<List<Object>, Tally> tallies = new HashMap<>();
 
-  Results(boolean writesFile, String backendHeader) {
+  Results(boolean writesFile, String backendHeader, Sightings sightings) {
+    this.sightings = sightings;
     this.writesFile = writesFile;
     backendLine =
         backendHeader == null ? null : Pattern.compile("(?im)^" + Pattern.quote(backendHeader) + ":[ \\t]*(\\S.*)");
@@ -65,17 +68,17 @@ final class Results {
     add(0, "ended", scenario);
   }
 
-  void died(int scenario, String reason) {
-    add(0, "died", scenario, reason);
+  synchronized void died(int scenario, String reason, Actor actor) {
+    add(0, "died", scenario, reason).sightings.add(Sightings.ofDeath(actor));
   }
 
-  synchronized List<Object> drain() {
+  synchronized Map<String, Object> drain() {
     sendLines();
     List<Object> all = new ArrayList<>();
-    tallies.forEach((key, tally) ->
-        all.add(Link.object("key", key, "values", tally.times, "sent", tally.sent, "received", tally.received)));
+    tallies.forEach((key, tally) -> all.add(Link.object("key", key, "values", tally.times, "sent", tally.sent,
+        "received", tally.received, "sightings", tally.sightings)));
     tallies = new HashMap<>();
-    return all;
+    return Link.object("tallies", all, "slowest", sightings.drainSlowest());
   }
 
   private synchronized Tally add(long value, Object... key) {
@@ -92,7 +95,7 @@ final class Results {
   }
 
   /** Records a sample. A transaction does not count as a request, but each of its sub-results is recorded. */
-  private synchronized void record(int scenario, SampleResult result) {
+  private synchronized void record(int scenario, Actor actor, SampleResult result) {
     String label = clipped(result.getSampleLabel());
     String failure = null;
     for (AssertionResult assertion : result.getAssertionResults()) {
@@ -101,8 +104,9 @@ final class Results {
       if (hasFailed && failure == null) failure = clipped(assertion.getFailureMessage());
     }
     if (TransactionController.isFromTransactionController(result)) {
-      add(result.getTime(), "transaction", scenario, label, failure);
-      for (SampleResult part : result.getSubResults()) record(scenario, part);
+      Tally tally = add(result.getTime(), "transaction", scenario, label, failure);
+      if (failure != null) tally.sightings.add(Sightings.ofTransaction(result, actor));
+      for (SampleResult part : result.getSubResults()) record(scenario, actor, part);
       return;
     }
     stalls.onSample(result);
@@ -112,10 +116,22 @@ final class Results {
         error, failure);
     tally.sent += result.getSentBytes();
     tally.received += result.getBytesAsLong();
-    if (backendLine == null || scenario < 0 || result.getURL() == null) return;
+    String instance = recordInstance(scenario, label, result);
+    if (scenario >= 0) sightings.onSample(label, result, actor, instance);
+    if (error == null) return;
+    int step = Objects.hash(scenario, label, method, result.getResponseCode());
+    tally.sightings.add(sightings.ofFailure(step, failure == null ? error : failure, result, actor, instance));
+  }
+
+  /** Returns the value of the header that names the target's instance, or null. */
+  private String recordInstance(int scenario, String label, SampleResult result) {
+    if (backendLine == null || scenario < 0 || result.getURL() == null) return null;
     Matcher line = backendLine.matcher(result.getResponseHeaders());
+    if (!line.find()) return null;
     String origin = result.getURL().getProtocol() + "://" + result.getURL().getAuthority();
-    if (line.find()) add(result.getTime(), "instance", scenario, origin, clipped(line.group(1)), error != null);
+    String instance = clipped(line.group(1));
+    add(result.getTime(), "instance", scenario, origin, instance, !result.isSuccessful(), label);
+    return instance;
   }
 
   private void write(SampleEvent event) throws IOException {
@@ -148,15 +164,15 @@ final class Results {
     result.setAllThreads((int) Math.round(inAll / group.worker.shareOf(null)));
   }
 
-  void take(Group group, SampleEvent event) {
+  void take(Group group, Actor actor, SampleEvent event) {
     SampleResult result = event.getResult();
-    record(group.scenario, result);
+    record(group.scenario, actor, result);
     try {
       if (writesFile) write(event);
       // A plug-in may reach a proxy with a client that the guard cannot see into, so check who has responded.
       if (isHttpResponse(result)) Guard.checkProxied(result.getURL().getHost());
     } catch (IOException error) {
-      group.worker.died(group, error);
+      group.worker.died(group, actor, error);
     } catch (Guard.Refused refused) {
       Link.send(Link.object("kind", "abort", "reason", refused.getMessage()));
     }

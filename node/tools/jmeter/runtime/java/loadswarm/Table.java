@@ -16,32 +16,44 @@ final class Table {
 
   private record Page(long offset, int sizeBytes) {}
 
+  /** `line` is that of the file at which the row begins, from 1. It is 0 for a row beyond the end. */
+  record Row(long line, String[] values) {}
+
+  final String name;
   final String header;
   private final String alias = UUID.randomUUID().toString();
   private final String delimiter;
   private final boolean isQuoted;
   private final List<Page> pages = new ArrayList<>();
   /** The rows after the last full page. */
-  private final List<String[]> rest = new ArrayList<>();
+  private final List<Row> rest = new ArrayList<>();
   private boolean isComplete;
-  private long count;
+  private volatile long count;
+  private long nextLine;
   private int cachedIndex = -1;
-  private String[][] cached;
+  private Row[] cached;
 
   Table(CSVDataSet csv, String delimiter, boolean hasHeader) {
     this.delimiter = delimiter;
+    name = new File(csv.getFilename().trim()).getName();
+    nextLine = hasHeader ? 2 : 1;
     isQuoted = csv.getQuotedData();
     header = FileServer.getFileServer().reserveFile(csv.getFilename().trim(), csv.getFileEncoding(), alias, hasHeader);
   }
 
+  /** Returns the number of rows that have been read so far. */
+  long count() {
+    return count;
+  }
+
   /** Returns no values for a row beyond the end. */
-  synchronized String[] row(long number, boolean recycles) throws IOException {
+  synchronized Row row(long number, boolean recycles) throws IOException {
     while (!isComplete && count <= number) readRow();
     long row = recycles && count > 0 ? number % count : number;
-    if (row >= count) return new String[0];
+    if (row >= count) return new Row(0, new String[0]);
     int index = (int) (row / PAGE_ROWS);
     if (index == pages.size()) return rest.get((int) (row % PAGE_ROWS));
-    if (index != cachedIndex) cached = Link.JSON.readValue(load(pages.get(index)), String[][].class);
+    if (index != cachedIndex) cached = Link.JSON.readValue(load(pages.get(index)), Row[].class);
     cachedIndex = index;
     return cached[(int) (row % PAGE_ROWS)];
   }
@@ -61,7 +73,8 @@ final class Table {
       pages.add(save(Link.JSON.writeValueAsBytes(rest)));
       rest.clear();
     }
-    rest.add(values);
+    rest.add(new Row(nextLine++, values));
+    if (isQuoted) for (String value : values) nextLine += (value + " ").lines().count() - 1;
     count++;
   }
 

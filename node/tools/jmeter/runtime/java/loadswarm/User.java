@@ -36,6 +36,7 @@ final class User {
   /** JMeter's number for the thread. It differs from `number` in an Open Model group, where it counts the arrivals. */
   final int id;
   final Thread thread;
+  final Actor actor;
   final CoreWaits waits = new CoreWaits();
   /** The index of the current loop. It is maintained only if the group has a fixed number of loops. */
   volatile long loop;
@@ -70,6 +71,7 @@ final class User {
   User(Group group, int number, int id) {
     this.group = group;
     this.id = id;
+    actor = new Actor(id + 1);
     hasTakenLastLoop = group.isOpen();
     this.number = number;
     AbstractThreadGroup element = group.element;
@@ -83,7 +85,7 @@ final class User {
     };
     group.tree.traverse(cloner);
     ListedHashTree tree = cloner.getClonedTree();
-    tree.add(root, new Elements.Listener(event -> group.worker.results.take(group, event)));
+    tree.add(root, new Elements.Listener(event -> group.worker.results.take(group, actor, event)));
     ListenerNotifier notifier = new ListenerNotifier() {
       @Override
       public void notifyListeners(SampleEvent event, List<SampleListener> listeners) {
@@ -179,7 +181,7 @@ final class User {
     boolean hasWorked = death == null && !hasMoved && hasSampledInLoop;
     if (held != null && !group.isOpen() && !group.hasLoops) held.settle(Link.nowMs() - loopStartMs);
     endLoop(hasWorked && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
-    if (death != null) group.worker.died(group, death);
+    if (death != null) group.worker.died(group, actor, death);
     endedAtMs = Link.nowMs();
   }
 
@@ -193,6 +195,7 @@ final class User {
     if (group.scenario >= 0 && group.worker.allowed != null) awaitCeilings(isShared);
     if (isShared && group.hasLoops) takeLoop();
     hasSampledInLoop = false;
+    actor.iteration++;
     loopStartMs = Link.nowMs();
     group.worker.results.loopStarted(group.scenario);
   }
@@ -307,6 +310,7 @@ final class User {
       synchronized (User.this) {
         if (isDismissed || group.worker.isStopping) throw leave();
         hasSampledInLoop = true;
+        actor.onSampleStarting();
         isSampling = !(sampler instanceof TestAction);
         samplerName = sampler.getName();
         isHttp = sampler.getClass().getSimpleName().startsWith("HTTPSampler");

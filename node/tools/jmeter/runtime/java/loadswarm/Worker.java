@@ -80,7 +80,8 @@ final class Worker {
     if (!Link.isSame(script.layout(), setup.get("layout")))
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
           + Link.JSON.valueToTree(script.layout()));
-    results = new Results(setup.get("results").asBoolean(), setup.path("backendHeader").textValue());
+    results = new Results(setup.get("results").asBoolean(), setup.path("backendHeader").textValue(),
+        new Sightings(setup.get("sightings")));
     seed = setup.get("seed").asLong();
     for (List<Group> groups : List.of(script.setup, script.leading, script.load, script.teardown))
       for (Group group : groups) group.worker = this;
@@ -177,10 +178,10 @@ final class Worker {
     return width == 1 || (all == 0 && width > 0) ? width : Math.max(1.0, own) / Math.max(1, all);
   }
 
-  void died(Group group, Throwable error) {
+  void died(Group group, Actor actor, Throwable error) {
     String reason = "a thread of " + group.element.getName() + " died: " + Main.reasonOf(error);
     if (group.scenario < 0) phaseError = reason;
-    else results.died(group.scenario, reason);
+    else results.died(group.scenario, reason, actor);
   }
 
   /** Reads messages. Those that threads wait for are handled right here, because the main thread may be busy. */
@@ -252,6 +253,7 @@ final class Worker {
     boolean isFirst = users == null;
     users = message;
     allowed = message.get("allowed");
+    results.sightings.beginRun(message.get("startMs").asDouble());
     if (isFirst) {
       setupData.apply(null);
       isStopping |= setupData.isStopped;
@@ -408,7 +410,8 @@ final class Worker {
     refused.forEach(Guard.REFUSED::remove);
     var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds",
         usedMs / 1000, "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused,
-        "hasStarted", users != null, "isLast", isLast, "idleVersion", idleVersion, "tallies", results.drain());
+        "hasStarted", users != null, "isLast", isLast, "idleVersion", idleVersion);
+    batch.putAll(results.drain());
     batch.putAll(results.stalls.drain());
     var uses = Uses.drain(phase == null ? isLoadOver || idleVersion >= 0 : steps.isEmpty());
     if (uses != null) batch.put("uses", uses);

@@ -146,6 +146,7 @@ class AgentRunner:
                 self._changed.set()
         elif command["kind"] == "users":
             self._wanted, self._start = command, command["startMs"] / 1000
+            self._results.sightings.begin_run(command["startMs"])
             self._changed.set()
         elif command["kind"] == "statistics":
             self._view.take(command["entries"])
@@ -403,4 +404,7 @@ class AgentRunner:
             "heldBack": self._users.ceilings.take(is_last),
             "isLast": is_last,
         }
-        pipe.send({**batch, **self._results.take(is_last)})
+        batch.update(self._results.take(is_last))
+        if spawned is not None:
+            self._results.sightings.forget()
+        pipe.send(batch)

@@ -22,7 +22,7 @@ MIN_AGE_MS = 1000
 
 ERROR = "Timeout('still unanswered when its user was stopped')"
 
-_CLIENTS = {"locust.clients", "locust.contrib.fasthttp"}
+CLIENTS = {"locust.clients", "locust.contrib.fasthttp"}
 
 
 class Answers:
@@ -87,7 +87,7 @@ class Waiting:
 
 def _request_frame(greenlet: Any) -> Any:
     frame = greenlet.gr_frame
-    while frame is not None and not (frame.f_code.co_name == "request" and frame.f_globals.get("__name__") in _CLIENTS):
+    while frame is not None and not (frame.f_code.co_name == "request" and frame.f_globals.get("__name__") in CLIENTS):
         frame = frame.f_back
     return frame
 
@@ -109,3 +109,9 @@ def request_of(greenlet: Any) -> tuple[str, str, float] | None:
     base = getattr(values["self"], "base_url", None) or ""
     name = values.get("name") or (url[len(base) :] if url.startswith(base) else url)
     return values["method"], name, 1000 * seconds
+
+
+def url_of(greenlet: Any) -> Any:
+    """Returns the URL of the request that `request_of` has found."""
+    values = _request_frame(greenlet).f_locals
+    return values.get("complete_url") or values.get("built_url") or values["url"]

@@ -19,6 +19,7 @@ from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING
 
 from . import pipe
 from .ceilings import LAST_RESPONSES_SECONDS, Ceilings
+from .details import status_of
 from .lease import Lease
 from .results import Results
 
@@ -46,14 +47,6 @@ def note_start_error(error: Exception) -> None:
         logger.error(error)
     else:
         note_unhandled(error)
-
-
-def _status_of(holder: Any) -> int:
-    try:
-        status = holder.status_code
-    except Exception:
-        return 0
-    return status if isinstance(status, int) and 0 <= status < 1000 else 0
 
 
 def _name_on_stop(user: Any) -> None:
@@ -94,7 +87,9 @@ class Users:
         #: The stopped users that still have time to finish their task.
         self._in_grace: set[Any] = set()
         self._leaving: set[Any] = set()
-        self._own: set[Any] = set()
+        #: The number of each greenlet's user, from 1 as that of a VU, and its current iteration, from 0.
+        self._own: dict[Any, list[int]] = {}
+        results.sightings.actor_of = self._actor_of
         self._stopping = Group()
         self._alive_at = 0.0
         self.lease = Lease(self._needs_lease, self._refuse_after_ceiling)
@@ -108,6 +103,9 @@ class Users:
             spawner = getattr(greenlet, "spawning_greenlet", None)
             greenlet = spawner() if spawner else None
         return greenlet
+
+    def _actor_of(self, greenlet: Any) -> Any:
+        return self._own.get(greenlet) or self._own.get(self._user_of(greenlet), (None, None))
 
     def _needs_lease(self, greenlet: Any) -> bool:
         """A user that has been stopped needs no lease, so that it can run `on_stop` and end."""
@@ -138,18 +136,20 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
-            # The next two parameters are unused. Naming them is faster than having `**_` collect them on each call.
+            # The next parameter is unused. Naming it is faster than having `**_` collect it on each call.
             context: Any = None,
             start_time: Any = None,
             url: Any = None,
             **_: Any,
         ) -> None:
             if exception:
-                status = _status_of(getattr(exception, "response", None) if response is None else response)
+                status = status_of(getattr(exception, "response", None) if response is None else response)
                 error = StatsError.parse_error(exception)
             else:
-                status, error = 0 if response is None else _status_of(response), None
-            results.request(request_type, name, response_time, response_length, status, error, url)
+                status, error = 0 if response is None else status_of(response), None
+            results.request(
+                (request_type, name, status, error), response_time, response_length, url, response, start_time
+            )
             now = perf_counter()
             if now >= stalls.suspect_at:
                 stalls.on_request(now, response_time)
@@ -203,6 +203,7 @@ class Users:
                 results.completed_ms.append(1000 * (now - since[current]))
                 self.ceilings.on_iteration(current, now - since[current])
                 results.started += 1
+                self._own[current][1] += 1
                 since[current] = now
                 if current in self._throwing:
                     self._throwing.remove(current)
@@ -245,7 +246,7 @@ class Users:
         self._results.started += 1
         self._since[user._greenlet] = perf_counter()
         self._never_thrown[user._greenlet] = user_class.__name__
-        self._own.add(user._greenlet)
+        self._own[user._greenlet] = [number + 1, 0]
         user._greenlet.rawlink(self._ended)
 
     def _settle(self, greenlet: Any) -> None:
@@ -253,7 +254,7 @@ class Users:
         self.ceilings.on_end(greenlet, 0 if since is None else perf_counter() - since)
 
     def _ended(self, greenlet: Any) -> None:
-        self._own.discard(greenlet)
+        self._own.pop(greenlet, None)
         self._settle(greenlet)
         if (number := self.ending.pop(greenlet, None)) is not None:
             self.moving.pop(number, None)

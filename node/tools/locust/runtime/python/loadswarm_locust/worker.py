@@ -139,9 +139,10 @@ def _run(setup: dict[str, Any], uses: Uses | None, warnings: list[str]) -> None:
     from .master_link import MasterLink
     from .results import Results
     from .runner import AgentRunner, capture_log
+    from .sightings import Sightings
     from .worker_runner import AgentWorker
 
-    results = Results()
+    results = Results(Sightings(setup["sightings"], setup["backendHeader"]))
     results.uses = uses
     if uses:
         uses.install()
@@ -155,7 +156,7 @@ def _run(setup: dict[str, Any], uses: Uses | None, warnings: list[str]) -> None:
     for name in setup["withheld"]:
         logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
     if setup["backendHeader"]:
-        results.watch_instances(loaded.environment.events, setup["backendHeader"])
+        results.watch_instances(loaded.environment.events)
     start_opentelemetry(loaded.environment.parsed_options)
     runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
     fire_init(loaded)
