@@ -12,6 +12,8 @@ import { occurrenceOf, type Sighting } from "./sightings.ts";
 const MAX_REMEMBERED = 5000;
 /** A test's own client may report any duration, and a start that is further back than this is no valid time. */
 const MAX_AGE_MS = 86_400_000;
+/** No test has this many scenarios. */
+const SCENARIO_KEYS = 4096;
 
 /** The step of some failures. `name` is the one that `served` has got. */
 export interface FailedStep {
@@ -45,7 +47,7 @@ export class ChildEvidence {
   readonly #instances = new Map<string, Instance>();
   readonly #served = new Map<string, { all: number; readonly byInstance: Map<Instance, number> }>();
   /** The latest iteration with a failure of each VU. */
-  readonly #actors = new Map<string, Actor>();
+  readonly #actors = new Map<number, Actor>();
   readonly #files = new Map<string, SightedFile>();
   readonly #slotsWithExample = new Set<number>();
   /** The end of the current batch, on the clock of the process and on that of the swarm. */
@@ -122,7 +124,8 @@ export class ChildEvidence {
   #actorOf(scenario: number, sighting: Sighting): Actor | undefined {
     const [, , vu, iteration] = sighting;
     if (vu === null || iteration === null) return undefined;
-    const key = `${scenario} ${vu}`;
+    // A text as the key would make each failure take much longer.
+    const key = vu * SCENARIO_KEYS + scenario;
     let actor = this.#actors.get(key);
     if (actor?.iteration !== iteration) this.#actors.set(key, (actor = new Actor(vu, iteration)));
     return this.#withRows(actor, sighting);

@@ -11,10 +11,16 @@ import { FILES } from "./support.ts";
 
 const FILE = { "locustfile.py": readFileSync(join(FILES, "examples.py"), "utf8") };
 
-async function run(target, { python }, options = {}, files = FILE) {
+async function run(target, { python }, { iterations = 1e9, ...options } = {}, files = FILE) {
   const closed = await startLoggedTarget();
   closed[Symbol.dispose]();
-  const load = { target: target.url, vus: 6, "spawn-rate": 6, duration: 4000, env: [`CLOSED=${closed.url}/`] };
+  const load = {
+    target: target.url,
+    vus: 6,
+    "spawn-rate": 6,
+    duration: 4000,
+    env: [`CLOSED=${closed.url}/`, `ITERATIONS=${iterations}`],
+  };
   return { closed: closed.url, ...(await runForExamples(files, { ...load, ...options, python }, { python })) };
 }
 
@@ -27,12 +33,12 @@ for (const [title, locust] of Object.entries({ "Locust 2": LOCUST_2, "Locust 1":
   it(`gives the failures and the slowest requests of ${title} the examples of the log`, locust, async () => {
     using target = await startLoggedTarget();
     const isNew = locust === LOCUST_2;
-    const { summary, exchanges, failureOf, closed } = await run(
-      target,
-      locust,
-      isNew ? { "backend-header": "x-pod" } : {},
-    );
-    for (const name of ["always Plain", "always Fast", "judged Plain", "judged Fast", "instance", "user"]) {
+    const { summary, exchanges, failureOf, closed } = await run(target, locust, {
+      iterations: 20,
+      duration: 120_000,
+      ...(isNew && { "backend-header": "x-pod" }),
+    });
+    for (const name of ["always Plain", "always Fast", "judged Plain", "judged Fast", "instance"]) {
       const { examples, firstAt, lastAt, count } = failureOf(name);
       assert.equal(examples.length, Math.min(5, count), name);
       assert.ok(firstAt <= examples[0].at && examples.at(-1).at <= lastAt);
@@ -55,7 +61,7 @@ for (const [title, locust] of Object.entries({ "Locust 2": LOCUST_2, "Locust 1":
       assertLogged(example, exchanges, target.log, { hasFailed: false });
     }
     const commonOf = (name) => summary.failures.filter((one) => one.name === name).map(({ common }) => common);
-    assert.equal(failureOf("user").common.vu, 3);
+    assert.deepEqual(failureOf("user").common, { count: 20, vu: 3 });
     if (isNew) assert.deepEqual(new Set(commonOf("instance").map((common) => common?.instance)), new Set(["pod-2"]));
     for (const name of ["random", "pinned"]) assert.deepEqual(commonOf(name).filter(Boolean), [], name);
     assertMasked(summary, exchanges);
@@ -64,7 +70,11 @@ for (const [title, locust] of Object.entries({ "Locust 2": LOCUST_2, "Locust 1":
 
 it("has examples after a warm-up, and no exchanges with --no-samples", LOCUST_2, async () => {
   using target = await startLoggedTarget();
-  const { summary, exchanges, failureOf } = await run(target, LOCUST_2, { "no-samples": true, "warm-up": 2000 });
+  const { summary, exchanges, failureOf } = await run(target, LOCUST_2, {
+    "no-samples": true,
+    "warm-up": 2000,
+    duration: 6000,
+  });
   const { examples } = failureOf("always Plain");
   assert.equal(examples.length, 5);
   for (const { url, at, requestId } of examples) {
@@ -89,8 +99,14 @@ class Visitor(FastHttpUser):
             response.failure(f"order {(number := next(numbers))} is missing")
         if number == 700:
             self.client.get("/always")
+            self.environment.runner.quit()
 `;
-  const { exchanges, failureOf } = await run(target, LOCUST_2, { vus: 2 }, { "locustfile.py": text });
+  const { exchanges, failureOf } = await run(
+    target,
+    LOCUST_2,
+    { vus: 2, duration: 120_000 },
+    { "locustfile.py": text },
+  );
   loggedLineOf(failureOf("/always").examples[0], exchanges, target.log);
   assert.ok(Object.keys(exchanges).length <= 40);
 });

@@ -5,8 +5,9 @@ import os
 
 from locust import HttpUser, User, constant, task
 from locust.contrib.fasthttp import FastHttpUser
+from locust.exception import StopUser
 
-numbers = itertools.count(1)
+numbers, finished = itertools.count(1), itertools.count(1)
 HEADERS = {"Authorization": "Bearer " + "k3J9xQv7LmP2" + "sRt8WzYb4NcD", "X-Own": "own header"}
 
 
@@ -19,10 +20,15 @@ class Visitor(User):
 
     def visit(self):
         iteration, client, own = next(self.iterations), self.client, type(self).__name__
+        if iteration == int(os.environ["ITERATIONS"]):
+            if next(finished) == self.environment.runner.target_user_count:
+                self.environment.runner.quit()
+            raise StopUser
         query = f"?vu={self.number}&iteration={iteration}"
         for path in ("instance", "random", "pinned"):
             client.post(f"/{path}{query}", data=f"from {self.number}", headers=dict(HEADERS), name=path)
-        client.get(f"/user{query}&user={'revoked' if self.number == 3 else 'valid'}", name="user")
+        # Locust 1 puts the URL into its error, so these failures have one cause only if the URL stays the same.
+        client.get(f"/user?user={'revoked' if self.number == 3 else 'valid'}", name="user")
         client.get(f"/always{query}", headers=dict(HEADERS), name=f"always {own}")
         with client.get(f"/fine{query}", name=f"judged {own}", catch_response=True) as response:
             response.failure("it has no basket")
