@@ -2,8 +2,8 @@
 
 /** A file or a table from which a test takes rows. */
 export interface RowSource {
-  readonly file: string;
-  lineOf(row: number): number;
+  /** The line is 0 if the row has none. `file` then names the row itself, as in `data.users[7]`. */
+  placeOf(row: number): { readonly file: string; readonly line: number };
   /** Returns the part of all iterations that this row gets if nothing is wrong. */
   shareOf(row: number): number;
 }

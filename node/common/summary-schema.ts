@@ -123,7 +123,7 @@ const zones = v.custom<Record<string, v.InferOutput<typeof ZONE_SUMMARY>>>(
 );
 
 /** The failures of one step that have the same cause. */
-/** A row of a data file. If a table has no lines, `file` is like `data.users`, and `line` is the row's number from 1. */
+/** A row of a data file. If it has no line of its own, `line` is 0, and `file` is like `data.users[7]`. */
 export const DATA_ROW = v.object({ file: v.string(), line: amount });
 
 /** One occurrence of a failure, or one slow request. It lacks the fields that its protocol or its failure does not have. */

@@ -8,7 +8,7 @@ import { rowName } from "./selection.ts";
 import { sumOf } from "./shared-causes.ts";
 
 export function rowText({ file, line }: NonNullable<Common["row"]>): string {
-  return `${file} line ${line}`;
+  return line === 0 ? file : `${file} line ${line}`;
 }
 
 /** Returns a text such as "all 4 with users.csv line 39" or "97 of 100 on agent b", or null if nothing is shared. */

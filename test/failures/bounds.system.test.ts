@@ -17,7 +17,7 @@ import { GatherNet } from "../core/results/query-network.ts";
 import { NOW, snapshot, totals } from "../core/support.ts";
 
 const [STEPS, MB] = [300, 1_000_000];
-const SOURCE = { file: "users.csv", lineOf: (row) => row + 2, shareOf: () => 1e-6 };
+const SOURCE = { placeOf: (row) => ({ file: "users.csv", line: row + 2 }), shareOf: () => 1e-6 };
 
 /** Returns a load thread in which `fail` gives each step one more failure, and one request that is slower than all before. */
 function thread(member) {

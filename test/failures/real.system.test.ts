@@ -54,7 +54,9 @@ async function startSwarm(t, size) {
   const run = async (name, content, ...flags) => {
     const file = join(temporaryFolder(), name);
     writeFileSync(file, typeof content === "string" ? content : JSON.stringify(content));
-    return (await loadswarm("publish", file, "--to", agents[0].apiUrl, ...flags)).stdout;
+    const { stdout, stderr } = await loadswarm("publish", file, "--to", agents[0].apiUrl, ...flags);
+    assert.notEqual(stdout, "", stderr);
+    return stdout;
   };
   const results = async (...args) => {
     const summary = JSON.parse(await run(...args, "--json", "-"));
@@ -132,7 +134,7 @@ describe("the examples of real runs", { concurrency: 2 }, () => {
       startTarget(t, () => (isFailing ? [503, {}, "busy"] : [200])),
       startSwarm(t, 3),
     ]);
-    const steps = Array.from({ length: 12 }, (_, i) => ({ if: `vu == ${i}`, then: [{ get: `/vu-${i}` }] }));
+    const steps = Array.from({ length: 12 }, (_, i) => ({ if: `vu == ${i}`, flow: [{ get: `/vu-${i}` }] }));
     const scenarios = {
       s: { executor: "constant-vus", vus: 12, duration: "1h", flow: [...steps, { think: "200ms" }] },
     };
@@ -161,11 +163,11 @@ describe("the examples of real runs", { concurrency: 2 }, () => {
       {
         name: "grpc",
         grpc: `${grpc.origin}/test.Test/Echo`,
-        json: { text: "hello" },
+        message: { text: "hello" },
         expect: { json: { "$.text": "bye" } },
       },
       { name: "ws", ws: `${origin.replace("http", "ws")}/socket`, send: "hello" },
-      { name: "tcp", tcp: "tcp://127.0.0.1:1", send: "ping" },
+      { name: "tcp", send: "ping", to: "tcp://127.0.0.1:1" },
     ];
     const scenarios = { s: { executor: "shared-iterations", vus: 1, iterations: 1, flow } };
     const target = [grpc.origin, origin.replace("http", "ws"), "tcp://127.0.0.1:1"];
@@ -180,7 +182,7 @@ describe("the examples of real runs", { concurrency: 2 }, () => {
       return [name, url, protocol, request.body?.text, response?.body?.text];
     });
     assert.deepEqual(shown, [
-      ["grpc", `${grpc.origin}/test.Test/Echo`, "grpc", '{"text":"hello"}', '{"text":"hello"}'],
+      ["grpc", `${grpc.origin}/test.Test/Echo`, "grpc", '{"text":"hello"}', '{"text":"hello","number":0}'],
       ["tcp", "tcp://127.0.0.1:1", "tcp", "ping", undefined],
       ["ws", `${target[1]}/socket`, "ws", "hello", "no sockets"],
     ]);

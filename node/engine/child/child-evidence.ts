@@ -1,6 +1,7 @@
 // Passes the failures and the slowest requests of one child process to the evidence of its recorder.
 
 import { Actor, type RowSource } from "../../common/actor.ts";
+import type { DataRow } from "../../metrics/series/example.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { Evidence } from "../session/evidence.ts";
 import type { Occurrence } from "../session/example.ts";
@@ -31,8 +32,8 @@ class SightedFile implements RowSource {
     this.file = file;
   }
 
-  lineOf(line: number): number {
-    return line;
+  placeOf(line: number): DataRow {
+    return { file: this.file, line };
   }
 
   shareOf(): number {

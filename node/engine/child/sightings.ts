@@ -4,7 +4,7 @@
 // cause, and to the slowest requests. It masks nothing.
 
 import type { Actor } from "../../common/actor.ts";
-import { MAX_EXAMPLES } from "../../metrics/series/examples.ts";
+import { MAX_EXAMPLES } from "../../metrics/series/example.ts";
 import { CALL_PROTOCOL, MAX_REASONS, MAX_REASONS_PER_STEP } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import { SAMPLE_BYTES } from "../../protocols/http/limits.ts";

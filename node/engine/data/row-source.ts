@@ -15,8 +15,8 @@ export function rowSourceOf(
   const { source, rows, rowCount = rows.length } = table;
   const lines = source !== undefined && source.lines.length >= 3 ? source.lines : null;
   return {
-    file: lines === null ? `data.${name}` : source!.file,
-    lineOf: (row) => (lines === null ? row + 1 : lineOf(lines, row)),
+    placeOf: (row) =>
+      lines === null ? { file: `data.${name}[${row}]`, line: 0 } : { file: source!.file, line: lineOf(lines, row) },
     shareOf: () => 1 / Math.max(1, isPerVu ? Math.min(rowCount, plannedVus(scenario!.executor)) : rowCount),
   };
 }

@@ -3,7 +3,7 @@
 import { decompressedStart } from "../../bodies/content-coding.ts";
 import type { Actor, UsedRow } from "../../common/actor.ts";
 import type { RecordedBody, RecordedExchange, RecordedMessage } from "../../common/exchange-schema.ts";
-import { type Example, MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
+import { type DataRow, type Example, MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
 import { isCredential, MASK, maskUrl } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { sizeOf, startOf } from "../../protocols/contract/request-body.ts";
@@ -90,8 +90,9 @@ function short(text: string | undefined, maxLength = MAX_TEXT_LENGTH): string | 
   return (text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`).toWellFormed();
 }
 
-function dataRowOf({ source, row }: UsedRow): { file: string; line: number } {
-  return { file: source.file.slice(0, MAX_TEXT_LENGTH).toWellFormed(), line: source.lineOf(row) };
+export function dataRowOf({ source, row }: UsedRow): DataRow {
+  const { file, line } = source.placeOf(row);
+  return { file: file.slice(-MAX_TEXT_LENGTH).toWellFormed(), line };
 }
 
 function valueIn(headers: Headers, name: RegExp): string | undefined {

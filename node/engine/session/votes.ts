@@ -6,6 +6,7 @@
 import type { Actor, RowSource } from "../../common/actor.ts";
 import { MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
 import { keptTallies, type Spread, type Tally, type TallyKind } from "../../metrics/series/spread.ts";
+import { dataRowOf } from "./example.ts";
 
 class Vote<T> {
   value: T | undefined = undefined;
@@ -56,9 +57,10 @@ export class Votes {
     const tallies = [
       tallyOf("vu", "", this.#vu.value ?? 0, this.#vu.count, 0),
       tallyOf("instance", this.#instance.value ?? "", 0, this.#instance.count, this.#instanceShare),
-      ...Array.from(this.#rows, ([source, { value, count }]) =>
-        tallyOf("row", source.file, source.lineOf(value!), count, source.shareOf(value!)),
-      ),
+      ...Array.from(this.#rows, ([source, { value, count }]) => {
+        const { file, line } = dataRowOf({ source, row: value! });
+        return tallyOf("row", file, line, count, source.shareOf(value!));
+      }),
     ].filter(({ count }) => count > 0);
     const [firstMs, lastMs] = [Math.round(swarmOf(this.#firstMs)), Math.round(swarmOf(this.#lastMs))];
     return { firstMs, lastMs, iterations: this.#iterations, tallies: keptTallies(tallies) };

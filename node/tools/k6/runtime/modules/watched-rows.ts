@@ -1,6 +1,7 @@
 // Notes which row of a SharedArray an iteration reads, so that a failure can name it.
 
 import type { RowSource } from "../../../../common/actor.ts";
+import type { DataRow } from "../../../../metrics/series/example.ts";
 import type { Vu } from "../vu/vu.ts";
 
 /** Rows are counted by their index modulo this, which can only make a row seem more common than it is. */
@@ -8,12 +9,12 @@ const COUNTERS = 4096;
 
 /** A script may read its rows in any order, or always the same one, so their shares are counted. */
 class CountedRows implements RowSource {
-  readonly file: string;
+  readonly #name: string;
   readonly #counts = new Float64Array(COUNTERS);
   #total = 0;
 
   constructor(name: string) {
-    this.file = `SharedArray ${JSON.stringify(name)}`;
+    this.#name = name;
   }
 
   count(row: number): void {
@@ -21,8 +22,8 @@ class CountedRows implements RowSource {
     this.#total++;
   }
 
-  lineOf(row: number): number {
-    return row + 1;
+  placeOf(row: number): DataRow {
+    return { file: `SharedArray ${JSON.stringify(this.#name)}[${row}]`, line: 0 };
   }
 
   shareOf(row: number): number {
