@@ -55,8 +55,13 @@ before(async () => {
 });
 after(() => server.close());
 
+/** With a socket as its stdin, bash would read the developer's startup file. */
 const run = (shell: string, script: string) =>
-  promisify(execFile)(shell, ["-ec", script], { cwd: folder, env: { PATH: process.env["PATH"] }, timeout: 60_000 });
+  promisify(execFile)(shell, [...(shell === "bash" ? ["--norc"] : []), "-ec", script], {
+    cwd: folder,
+    env: { PATH: process.env["PATH"] },
+    timeout: 60_000,
+  });
 const exchangeOf = (request: RecordedMessage): RecordedExchange => ({ protocol: "http", request });
 
 it("a command repeats any request exactly, and does nothing else", async () => {

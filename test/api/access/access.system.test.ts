@@ -79,13 +79,13 @@ describe("an agent with tokens behind an ingress", () => {
     }
   });
 
-  it("refuses a read-only token on every changing route and for plans, samples, messages and the result of setup, and on no other", async () => {
+  it("refuses a read-only token on every changing route and for plans, samples, messages, exchanges and the result of setup, and on no other", async () => {
     for (const [method, url] of routes.filter(([, url]) => !url.endsWith("/events"))) {
       const { status } = await send(url, method, bearer(VIEWER));
       assert.notEqual(status, 401);
       assert.equal(
         status === 403,
-        method !== "GET" || /\/(setup|plan|samples|messages)$/.test(url),
+        method !== "GET" || /\/(setup|plan|samples|messages|exchanges)$/.test(url),
         `${method} ${url}`,
       );
     }
