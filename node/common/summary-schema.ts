@@ -84,10 +84,15 @@ export const STEP = v.object({
 });
 const steps = v.record(v.string(), v.object({ ...STEP.entries, methods: optional(v.record(v.string(), STEP)) }));
 
-/** How an instance or an agent stands out. `own` and `others` are milliseconds, or the fractions that failed. */
+const COMPARED = { own: amount, others: amount, scenario: optional(v.string()) };
+
+/**
+ * How an instance or an agent stands out. `own` and `others` are milliseconds, or the fractions that failed.
+ * They are those of `scenario`, if it has requests in several.
+ */
 export const CONTRAST = v.variant("kind", [
-  v.object({ kind: v.literal("slow"), statistic: v.string(), own: amount, others: amount }),
-  v.object({ kind: v.literal("failing"), own: amount, others: amount }),
+  v.object({ kind: v.literal("slow"), statistic: v.string(), ...COMPARED }),
+  v.object({ kind: v.literal("failing"), ...COMPARED }),
   v.object({ kind: v.literal("unreached") }),
 ]);
 

@@ -1,12 +1,11 @@
 // Finds the failures that only follow from another, so that a report can name their cause, and name it once.
 
 import type { Common, Example, Failure, Summary } from "../core/summary-type.ts";
+import { MAX_EXAMPLES } from "../metrics/series/example.ts";
+import { NEARLY_ALL } from "../metrics/series/spread.ts";
 import { firstNames } from "./format.ts";
 
 const MAX_NAMED_STEPS = 3;
-const MAX_EXAMPLES = 5;
-/** A sum names what its failures share only if at least this part of them is known to share it. */
-const MIN_COMMON_FRACTION = 0.9;
 
 export const variableOf = ({ reason }: Failure): string => reason.split(",")[0]!;
 
@@ -47,7 +46,7 @@ function commonOf(all: readonly Failure[]): Common | undefined {
   const count = totalOf(
     all.map(({ common, examples = [] }) => common?.count ?? examples.filter((one) => fits(one, shared)).length),
   );
-  return count >= MIN_COMMON_FRACTION * totalOf(all.map((one) => one.count)) ? { ...shared, count } : undefined;
+  return count >= NEARLY_ALL * totalOf(all.map((one) => one.count)) ? { ...shared, count } : undefined;
 }
 
 /** Makes one failure of several, which must not be none. */

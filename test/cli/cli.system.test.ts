@@ -297,7 +297,11 @@ test("publish inlines CSV files and sends the idempotency key", async (t) => {
   assert.match(out, /\nPASSED: .*\n$/);
   const posted = agent.received.find(({ method }) => method === "POST");
   assert.equal(posted!.headers["idempotency-key"], "mine");
-  assert.deepEqual(JSON.parse(posted!.body).data.titles, { fields: ["title"], rows: [["The Matrix"], ["Alien"]] });
+  assert.deepEqual(JSON.parse(posted!.body).data.titles, {
+    fields: ["title"],
+    rows: [["The Matrix"], ["Alien"]],
+    source: { file: "titles.csv", lines: [0, 2, 1] },
+  });
 });
 
 test("publish --detach prints the run's id and exits", async (t) => {

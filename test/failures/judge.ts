@@ -39,7 +39,7 @@ function assertNear(time, line) {
   );
 }
 
-function checkedLine(run, ids, { id: _, name: _name, at, durationMs, ...example }, line, exchange) {
+function checkedLine(run, ids, { id: _id, name: _name, at, durationMs, ...example }, line, exchange) {
   assert.deepEqual(example, {
     agent: ids[line.agent],
     vu: line.vu,

@@ -75,8 +75,16 @@ function runnerOf(stage, plan, thread, ofThread, agent) {
     const headers = ["x-request-id", line.id, "x-pod", `pod-${line.instance}`];
     const body = Buffer.from(line.body);
     const exchange = {
-      ...{ status: line.status, error: null, peer: peers[line.instance], body, bytesSent: 50, bytesReceived: 100 },
-      ...{ startMs, writtenMs: startMs, firstByteMs: startMs + line.tookMs, endMs: startMs + line.tookMs },
+      status: line.status,
+      error: null,
+      peer: peers[line.instance],
+      body,
+      bytesSent: 50,
+      bytesReceived: 100,
+      startMs,
+      writtenMs: startMs,
+      firstByteMs: startMs + line.tookMs,
+      endMs: startMs + line.tookMs,
       headers: () => headers,
       header: (name) => (headers.includes(name) ? headers[headers.indexOf(name) + 1] : null),
       values: () => [],

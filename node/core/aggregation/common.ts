@@ -8,7 +8,7 @@
 // requests that went well. Values that cannot be told apart in this way are named together.
 
 import { BY_AGENT, BY_INSTANCE, type Failures, type Series } from "../../metrics/series/series.ts";
-import { keptTallies, type Spread, type Tally } from "../../metrics/series/spread.ts";
+import { keptTallies, NEARLY_ALL, type Spread, type Tally } from "../../metrics/series/spread.ts";
 import { isOfWarmUp } from "../../metrics/series/warm-up.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import type { MemberRecord } from "../records.ts";
@@ -19,7 +19,6 @@ import { countOf, Readings } from "./readings.ts";
 import { tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-const NEARLY_ALL = 0.9;
 /** A run has up to 100 causes and five kinds of value, so a higher limit would often name one by chance. */
 const MAX_CHANCE = 1e-4;
 /** A value is left out if it has this many times the requests of another that is named. */

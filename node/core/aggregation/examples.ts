@@ -1,7 +1,7 @@
 // Puts the examples of requests into the form of the summary, and finds the headers and bodies that belong to them.
 
 import { timeText } from "../../common/time-text.ts";
-import { type Example, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/example.ts";
+import { type Example, MAX_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
 import { examplesIn } from "../../metrics/series/examples.ts";
 import type { Failures, Series } from "../../metrics/series/series.ts";
 import type { Members } from "../membership/members.ts";
@@ -31,14 +31,9 @@ export function evidenceIn(
   };
 }
 
-function shownExample(example: Example, members: Members): ShownExample {
+export function shownExample(example: Example, members: Members): ShownExample {
   const { id, atMs, member, rows, name: _name, exchange: _exchange, ...rest } = example;
   return { id, at: timeText(atMs), agent: members.nameOf(member), ...rest, ...(rows && { rows: [...rows] }) };
-}
-
-export function slowestRequestsOf({ readings }: Merged, members: Members): Pick<Summary, "slowestRequests"> {
-  const all = slowest(readings.slowest).map((one) => ({ name: one.name ?? "", ...shownExample(one, members) }));
-  return all.length === 0 ? {} : { slowestRequests: all };
 }
 
 /** Returns the JSON text of the exchange of each example in the summary, as far as `lists` have it. */

@@ -164,7 +164,8 @@ export function samplesOf(readings: Readings, metrics: typeof BY_AGENT, nameTag:
 }
 
 function partOf(all: readonly Sample[], contrasts: ReadonlyMap<Sample, Contrast>, quantileOf: Quantile): Part {
-  const problem = all.map((sample) => contrasts.get(sample)).find((contrast) => contrast !== undefined);
+  const odd = all.find((sample) => contrasts.has(sample));
+  const problem = odd && { ...contrasts.get(odd)!, ...(all.length > 1 && { scenario: odd.scenario }) };
   const failedChecks = sum(all.map((one) => one.failedChecks));
   return {
     name: all[0]!.name,

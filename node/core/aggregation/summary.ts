@@ -36,7 +36,7 @@ import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { countedMsOf, type RateSeconds, rateSecondsOf, scenarioMsOf } from "./counted-time.ts";
 import { defaultThresholdsOf, unjudgedOf } from "./default-thresholds.ts";
-import { evidenceIn, type EvidenceOf, slowestRequestsOf } from "./examples.ts";
+import { evidenceIn, type EvidenceOf } from "./examples.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -167,7 +167,6 @@ export function summarise(
     ...failedCapturesOf(merged),
     ...outcomesOf(merged, plan, evidenceIn(merged, members, clock)),
     ...causesOf(facts, members, clock, done),
-    ...slowestRequestsOf(merged, members),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),

@@ -179,7 +179,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const request = this.#request!;
     const { instances, intervalOf } = this.#context;
     const tracer = operation.isTraced ? this.#context.tracer : undefined;
-    const durationMs = operation.durationOf(exchange);
+    const durationMs = (exchange.durationMs = operation.durationOf(exchange));
     this.#delays.onExchange(exchange, durationMs);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     if (tracer !== undefined) exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;

@@ -14,7 +14,7 @@ export function withExamples(series: Series, examples: readonly Example[]): Seri
   const { metric, tags, value } = series;
   if (value.type === "slowest") return { metric, tags, value: { ...value, examples } };
   if (value.type !== "failures") return series;
-  const { examples: _, ...rest } = value;
+  const { examples: _examples, ...rest } = value;
   return { metric, tags, value: examples.length === 0 ? rest : { ...rest, examples } };
 }
 
@@ -44,7 +44,7 @@ export function withMaskedExamples(list: readonly Series[], mask: (text: string)
   );
 }
 
-const withoutExchange = ({ exchange: _, ...example }: Example): Example => example;
+const withoutExchange = ({ exchange: _exchange, ...example }: Example): Example => example;
 
 const stripped = new WeakMap<readonly Series[], readonly Series[]>();
 

@@ -225,10 +225,12 @@ function mergeFailures(a: Failures, b: Failures): Failures {
   const traceId = [a.traceId, b.traceId].sort()[0];
   const examples = a.examples && b.examples ? earliest([...a.examples, ...b.examples]) : (a.examples ?? b.examples);
   const spread = a.spread && b.spread ? mergeSpreads(a.spread, b.spread) : (a.spread ?? b.spread);
+  // Outputs show the sample beside the first example, so it comes from the side that has failed first.
+  const order = (a.spread && b.spread && a.spread.firstMs - b.spread.firstMs) || (a.sample < b.sample ? -1 : 1);
   return {
     type: "failures",
     count: a.count + b.count,
-    sample: b.sample === "" || (a.sample !== "" && a.sample < b.sample) ? a.sample : b.sample,
+    sample: order < 0 ? a.sample || b.sample : b.sample || a.sample,
     ...(traceId !== undefined && { traceId }),
     ...(examples && { examples }),
     ...(spread && { spread }),

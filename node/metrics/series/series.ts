@@ -100,7 +100,7 @@ export interface Failures {
   readonly count: number;
   /**
    * An example: the start of a response body with secrets masked, or a check's actual value. A merge keeps the
-   * non-empty text that sorts first.
+   * earliest that is not empty.
    */
   readonly sample: string;
   /** The trace id of one sampled request that failed in this way. A merge keeps the id that sorts first. */

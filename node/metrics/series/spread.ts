@@ -30,6 +30,9 @@ export interface Spread {
   readonly tallies: readonly Tally[];
 }
 
+/** A value is named only if at least this part of the failures has it. */
+export const NEARLY_ALL = 0.9;
+
 /** A merge keeps this many values of each kind. A higher value would make reports larger. */
 export const MAX_TALLIES = 8;
 

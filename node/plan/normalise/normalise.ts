@@ -113,8 +113,7 @@ export function normalise(
     ...(isValid(["maxConnectionAge"]) && httpKeysOf(document)),
     ...timesOf(document, scenarios, isValid),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
-    ...(document["samples"] === false && { samples: false }),
-    ...(document["precision"] === "high" ? { precision: "high" } : {}),
+    ...recordingOf(document),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
     data,
     ...(document["protos"] === undefined ? {} : { protos: embeddedIn(document["protos"]) ?? { nested: {} } }),
@@ -174,6 +173,10 @@ function checkWarmUp(plan: Plan, problems: Problem[]): void {
   const [warmUp, test] = [plan.warmUpMs, durationMs(plan)].map(formatDuration);
   const message = `must be shorter than the test, of which it is a part, but is ${warmUp} of ${test}`;
   problems.push({ path: ["warmUp"], message });
+}
+
+function recordingOf({ precision, samples }: Values): Pick<Plan, "precision" | "samples"> {
+  return { ...(precision === "high" && { precision }), ...(samples === false && { samples }) };
 }
 
 function httpKeysOf({ maxConnectionAge, backendHeader }: Values): Pick<Plan, "maxConnectionAgeMs" | "backendHeader"> {

@@ -43,9 +43,10 @@ const PART_COLUMNS: readonly PartColumn[] = [
 function contrastOf({ problem, failedChecks }: Part): string | null {
   if (problem === undefined) return null;
   if (problem.kind === "unreached") return "got no load, because no connection to it could be opened";
+  const where = problem.scenario === undefined ? "" : ` in the scenario ${problem.scenario}`;
   if (problem.kind === "failing")
-    return `failed ${percent(problem.own)} of its requests${failedChecks ? " or their checks" : ""}, where the others failed ${percent(problem.others)}`;
-  return `has a ${problem.statistic} of ${duration(problem.own)}, where the others have ${duration(problem.others)}`;
+    return `failed ${percent(problem.own)} of its requests${failedChecks ? " or their checks" : ""}${where}, where the others failed ${percent(problem.others)}`;
+  return `has a ${problem.statistic} of ${duration(problem.own)}${where}, where the others have ${duration(problem.others)}`;
 }
 
 export function instanceRows({ addresses = [] }: Summary): PartRow[] {
