@@ -54,6 +54,20 @@ test("credentials are masked in the URL, the headers and the bodies, and their n
   );
 });
 
+test("credentials are masked in a page's scripts and forms, and in a multipart body", () => {
+  const page = (value) => `<meta content="${value}" name="csrf-token"><meta name="viewport" content="wide">
+    <input type=hidden name=_csrf value='${value}'><p data-api-key="${value}" class="key">
+    <script>config = { csrfToken: '${value}', title: "Shop" }; window.app.token = "${value}";</script>`;
+  const form = (value) =>
+    ["user", "password"]
+      .map(
+        (name) => `--b\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${name === "user" ? "ann" : value}\r\n`,
+      )
+      .join("") + "--b--";
+  const { request, response } = described({ body: form("two words") }, answer(page("8R75PxwF0mMd")));
+  assert.deepEqual([request.body.text, response.body.text], [form("***"), page("***")]);
+});
+
 test("no part of a credential shows where a body is cut", () => {
   for (const filler of ["x", `${SECRET} `])
     for (const end of [4096, SAMPLE_BYTES])

@@ -10,9 +10,17 @@ const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
 const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
 const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
 const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;
+/** Matches a name without quotes and a text in quotes, as in a page's script or in an attribute. */
+const ASSIGNMENT = /(?<![\w$"'.-])([\w$.-]{1,100})([ \t]{0,9}[:=][ \t]{0,9})(["'])((?:(?!\3)[^\n])+)/g;
+/** Matches a form's field or a `meta` element, which have their name and their value in two attributes. */
+const NAMED_ELEMENT = /<(?:input|meta)\s[^<>]*/gi;
+const NAME_ATTRIBUTE = /\sname\s*=\s*["']?([^\s"']{1,100})/i;
+const VALUE_ATTRIBUTE = /(\s(?:value|content)\s*=\s*["']?)[^\s"']+/i;
+/** Matches a part of a multipart body up to the next boundary. */
+const FORM_PART = /(form-data; name="([^"\r\n]{1,100})"[^\r\n]*(?:\r\n[^\r\n]+){0,5}\r\n\r\n)((?:(?!\r\n--)[^])+)/gi;
 
 export function maskShapes(text: string): string {
-  return maskText(maskMembers(text))
+  return maskText(maskMarkup(maskMembers(text)))
     .replace(JWT, MASK)
     .replace(AFTER_SCHEME, `$1$2${MASK}`)
     .replace(HEADER_LINE, (line, name, colon, value) => (isCredential(name, value) ? name + colon + MASK : line))
@@ -33,6 +41,17 @@ export function* credentialMembers(text: string): Generator<readonly [at: number
     // Skip empty values, and lists of sentences, which are validation errors about the field rather than its value.
     if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];
   }
+}
+
+function maskMarkup(text: string): string {
+  return text
+    .replace(ASSIGNMENT, (all, name, sign, quote, value) =>
+      isCredential(name, value) ? name + sign + quote + MASK : all,
+    )
+    .replace(NAMED_ELEMENT, (tag) =>
+      isCredentialName(NAME_ATTRIBUTE.exec(tag)?.[1] ?? "") ? tag.replace(VALUE_ATTRIBUTE, `$1${MASK}`) : tag,
+    )
+    .replace(FORM_PART, (all, head, name) => (isCredentialName(name) ? head + MASK : all));
 }
 
 function maskMembers(text: string): string {
