@@ -15,7 +15,7 @@ const MIN_SHARE = 0.01;
 function seriousnessOf({ kind, seconds, share = 1 }: Ranked): number {
   // What another run has cost is in periods of its own.
   if (kind === "overlap") return 0;
-  return seconds * Math.max(MIN_SHARE, share) * (kind === "slow" ? WEIGHT_OF_SLOW : 1);
+  return seconds * Math.max(MIN_SHARE, share) * (kind === "slow" || kind === "slowing" ? WEIGHT_OF_SLOW : 1);
 }
 
 export function mostSeriousFirst<T extends Ranked>(periods: readonly T[]): T[] {

@@ -310,6 +310,8 @@ export const PERIOD = v.object({
     "no_answer",
     "errors",
     "slow",
+    "slowing",
+    "unreachable",
     "agent_lost",
     "no_quorum",
     "overloaded",
@@ -331,7 +333,7 @@ export const PERIOD = v.object({
   causedBy: optional(v.string()),
   /** The requests that failed or were slow. For the side `generator`, the agents that were affected. */
   count: optional(amount),
-  /** For `errors` and `renewal`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
+  /** For `errors`, `renewal` and `unreachable`, an error kind or a text such as "status 502". For `overloaded` and `vu_limit`, "paused" or a drop reason. */
   detail: optional(v.string()),
   /** For `errors`, the less frequent causes of the same time. */
   otherDetails: optional(v.array(v.string())),
@@ -343,9 +345,11 @@ export const PERIOD = v.object({
   outage: flag,
   /** Set if the period had not ended when the summary was made, or when the run ended. */
   ongoing: flag,
-  /** For `slow`, how long the slow requests took on average, and how long the others did. */
+  /** For `slow`, how long the slow requests took on average, and how long the others did. For `slowing`, the durations at its peak and its start. */
   slowMs: optional(amount),
   usualMs: optional(amount),
+  /** For `slow`, the number of short spells that it consists of. */
+  spells: optional(amount),
   /** The load that was not sent because of this period. */
   missedIterations: optional(amount),
   missedVuSeconds: optional(amount),

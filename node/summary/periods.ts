@@ -34,6 +34,8 @@ const LABELS: Readonly<Record<Period["kind"], string>> = {
   no_answer: "no answer",
   errors: "errors",
   slow: "slow",
+  slowing: "slowing",
+  unreachable: "unreachable",
   agent_lost: "agent lost",
   no_quorum: "no quorum",
   overloaded: "overloaded",
@@ -60,9 +62,15 @@ export function currentPeriod(summary: Summary): Period | undefined {
   return hasEnded(summary) ? undefined : mostSeriousFirst(periodsOf(summary)).find(({ ongoing }) => ongoing);
 }
 
-/** Returns the few words with which a chart marks a period. */
-export function periodLabel({ kind, detail, otherDetails }: Period): string {
-  return kind === "errors" && detail !== undefined && otherDetails === undefined ? printable(detail) : LABELS[kind];
+/** Returns the few words with which a chart marks a period. They name its endpoints or its agents. */
+export function periodLabel(period: Period, summary: Summary): string {
+  const { kind, side, detail, otherDetails, total, names = [] } = period;
+  const what =
+    kind === "errors" && detail !== undefined && otherDetails === undefined ? printable(detail) : LABELS[kind];
+  if (names.length === 0 || total || kind === "overlap") return what;
+  if (side === "target") return `${what} on ${endpointsOf(period, summary)}`;
+  if (kind === "agent_lost") return `${agentsOf(period)} lost`;
+  return `${what} ${kind === "unreachable" ? "from" : "on"} ${agentsOf(period)}`;
 }
 
 /** Says what happened, for how long and when, as in "the target did not answer for 15s, starting at 4s". */
@@ -100,13 +108,17 @@ function whatOf(period: Period, summary: Summary, isNow: boolean): string {
     }
     case "slow":
       return `the target ${was} slow${endpoints && ` on ${endpoints}`}`;
+    case "slowing":
+      return `the target ${isNow ? "has been slowing" : "slowed"} down steadily${endpoints && ` on ${endpoints}`}`;
+    case "unreachable":
+      return `${agentsOf(period)} ${isNow ? (count === 1 ? "has had" : "have had") : "had"} trouble reaching the target`;
     case "agent_lost":
       return `${agentsOf(period)} ${count === 1 ? "was" : "were"} lost`;
     case "no_quorum":
       if (total) return `the swarm of agents ${was} without a quorum`;
       return `${agentsOf(period)} ${were} cut off from the swarm`;
     case "overloaded":
-      return `the generator ${was} ${OVERLOAD_TEXTS.get(detail) ?? "overloaded"}`;
+      return `the generator ${was} ${OVERLOAD_TEXTS.get(detail) ?? "overloaded"}${period.names ? ` on ${agentsOf(period)}` : ""}`;
     case "overlap":
       return `${otherRunText(period)} ${period.names === undefined ? (isNow ? "have been" : "were") : was} active too`;
     case "vu_limit":
@@ -124,7 +136,9 @@ function endpointsOf({ names = [] }: Period, summary: Summary): string {
 }
 
 function agentsOf({ names = [], count = Math.max(1, names.length) }: Period): string {
-  if (names.length !== count || count > MAX_NAMES) return counted(count, "agent");
+  if (names.length === 0 || (names.length < count && names.length < MAX_NAMES)) return counted(count, "agent");
+  if (count > MAX_NAMES)
+    return `agents ${names.slice(0, MAX_NAMES).map(briefName).join(", ")} and ${count - MAX_NAMES} more`;
   return `${count === 1 ? "agent" : "agents"} ${names.map(briefName).join(", ")}`;
 }
 
@@ -138,21 +152,28 @@ function errorText(detail = "other", { failures = [], steps }: Summary): string 
 }
 
 function sizeOf(period: Period, summary: Summary): string[] {
-  const { kind, total, names = [], count = 0, share = 0, slowMs, usualMs } = period;
+  const { kind, total, names = [], count = 0, share = 0, slowMs, usualMs, spells } = period;
   const requests = counted(count, nounOf(summary));
   if (kind === "errors")
     return [total ? `all ${requests}` : `${requests}, ${Math.ceil(100 * share)}% of all in that time`];
   if (kind === "slow" && slowMs !== undefined && usualMs !== undefined)
-    return [`${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`];
+    return [
+      `${spells ? `in ${spells} spells, ` : ""}${requests} took about ${duration(slowMs)} instead of ${duration(usualMs)}`,
+    ];
+  if (kind === "slowing" && slowMs !== undefined && usualMs !== undefined)
+    return [`from about ${duration(usualMs)} to ${duration(slowMs)}, without more load`];
+  if (kind === "unreachable")
+    return [
+      `${period.detail ? errorText(period.detail, summary) : "long waits"}, while the other agents had prompt answers`,
+    ];
   if (kind === "renewal") return count === 0 ? [] : [`${requests} got ${errorText(period.detail, summary)}`];
   if (kind === "overlap")
     return [
       ...(period.sameTarget ? ["on the same target"] : []),
       ...(period.took ? [`it ${tookText(period.took)}`] : []),
     ];
-  if (names.length === 0) return [];
-  if (kind === "no_answer" && total) return [`all requests of that time went to ${endpointsOf(period, summary)}`];
-  return kind === "overloaded" ? [`on ${agentsOf(period)}`] : [];
+  const isOfOne = kind === "no_answer" && total && names.length > 0;
+  return isOfOne ? [`all requests of that time went to ${endpointsOf(period, summary)}`] : [];
 }
 
 function missedOf({ missedIterations, missedVuSeconds }: Period): string[] {

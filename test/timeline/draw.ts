@@ -53,6 +53,27 @@ export function draw(seed, kinds = [...OF_TARGET, ...OF_AGENT, "lacks VUs"]) {
   };
 }
 
+const OF_TIMES = ["mostly slow", "pauses", "slowing"];
+export const OF_NETWORK = ["loses packets", "loses some packets", "rejected", "never reaches"];
+const HEALTHY_TIMES = ["ramp", "two speeds", "heavy later"];
+
+/** Draws a run with one cause that only some of the requests or agents show, or with healthy times that look like one. */
+export function drawSubtle(seed) {
+  const random = new Random(Math.imul(seed, 0x85ebca6b));
+  const run = { ...draw(seed, []), isOddAlone: false };
+  const what = random.pick([...OF_TIMES, ...OF_NETWORK, ...HEALTHY_TIMES]);
+  if (HEALTHY_TIMES.includes(what)) return { ...run, healthy: what, hasMaxVus: false, isLong: false };
+  const atS = random.between(7, 11);
+  const times = {
+    pauses: { atS, forS: 26 },
+    slowing: { atS: 0, forS: SECONDS },
+    "never reaches": { atS: 0, forS: 2 * SECONDS },
+  }[what] ?? { atS, forS: random.between(8, 12) };
+  // An agent needs several requests in flight to show that it is not one of them that hangs.
+  const swarm = OF_NETWORK.includes(what) && { agents: random.pick([2, 3, 5]), size: run.size + 40 };
+  return { ...run, ...swarm, causes: [{ what, agent: random.below(5), ...times }] };
+}
+
 /** Returns the scenarios, in the form that plans and k6 share. The iterations of "main" take about half a second. */
 export function scenariosOf({ causes, healthy, isOpen, size, hasMaxVus, oddVus, isOddAlone, isLong }) {
   const seconds = isLong ? 14_400 : SECONDS;
@@ -74,7 +95,15 @@ export function scenariosOf({ causes, healthy, isOpen, size, hasMaxVus, oddVus, 
     ...(hasMaxVus && { maxVUs: 2 * size }),
   };
   const closed = (vus) => ({ executor: "constant-vus", vus, duration: ms(seconds) });
-  const hasOdd = !["nothing", "tail"].includes(healthy);
+  if (healthy === "ramp") {
+    const start = isOpen
+      ? { executor: "ramping-arrival-rate", startRate: 5 }
+      : { executor: "ramping-vus", startVUs: 3 };
+    return { main: { ...start, stages: [{ duration: ms(seconds), target: 2 * size }], gracefulStop: "15s" } };
+  }
+  if (healthy === "heavy later")
+    return { main: isOpen ? open : closed(size), odd: { ...closed(size), startTime: "20s", duration: "15s" } };
+  const hasOdd = !["nothing", "tail", "two speeds"].includes(healthy);
   return {
     ...(!(hasOdd && isOddAlone) && { main: { ...(isOpen ? open : closed(size)), gracefulStop: "15s" } }),
     ...(hasOdd && { odd: { ...closed(oddVus), gracefulStop: "15s" } }),
@@ -84,6 +113,7 @@ export function scenariosOf({ causes, healthy, isOpen, size, hasMaxVus, oddVus, 
 /** The paths of an iteration, and the range of the think time after them. */
 export function flowOf({ healthy }, scenario) {
   if (scenario === "main") return { paths: ["/items", "/orders"], thinkMs: [200, 700] };
+  if (healthy === "heavy later") return { paths: ["/items"], thinkMs: [100, 500] };
   return { paths: [`/${healthy}`], thinkMs: healthy === "think" ? [4000, 9000] : [100, 500] };
 }
 
@@ -93,13 +123,20 @@ export const isActive = ({ atS, forS }, nowS) => nowS >= atS && nowS < atS + for
  * Returns how the target answers a request at `nowS` if it is running: with the headers after `waitMs`, and the body's
  * end `bodyMs` later. The body moves all that time, unless it is a stream.
  */
-export function answerOf({ causes, healthy, isNoisy }, path, nowS, random) {
+export function answerOf({ causes, healthy, isNoisy }, path, nowS, random, scenario = "main") {
   const active = (what) => causes.find((one) => one.what === what && isActive(one, nowS));
   const usual = { status: 200, waitMs: random.between(10, 40), bodyMs: 0 };
   if (active("502")) return { ...usual, status: 502, waitMs: 1 };
   if (random.next() < (active("429")?.size ?? 0)) return { ...usual, status: 429, waitMs: 1 };
   if (isNoisy && random.next() < 0.005) return { ...usual, status: random.pick([500, 502]) };
   if (path === "/orders" && active("slow")) return { ...usual, waitMs: active("slow").size * random.between(0.9, 1.1) };
+  if (path === "/orders" && active("mostly slow") && random.next() < 0.9) return { ...usual, waitMs: 2000 };
+  if (path === "/orders" && active("slowing")) return { ...usual, waitMs: usual.waitMs + (850 * nowS) / SECONDS };
+  const pausedS = active("pauses") ? 2 - ((nowS - active("pauses").atS) % 6) : 0;
+  if (pausedS > 0 && ["/items", "/orders"].includes(path)) return { ...usual, waitMs: usual.waitMs + 1000 * pausedS };
+  if (healthy === "ramp") return { ...usual, waitMs: usual.waitMs * (1 + (5 * nowS) / SECONDS) };
+  if (healthy === "two speeds" && random.next() < 0.4) return { ...usual, waitMs: random.between(700, 1500) };
+  if (healthy === "heavy later" && scenario === "odd") return { ...usual, waitMs: random.between(900, 1100) };
   if (path === "/items" && healthy === "tail" && random.next() < 0.02)
     return { ...usual, waitMs: random.between(1000, 14_000) };
   if (path === "/transfer") return { ...usual, bodyMs: random.pick([0, 0, 100, 500, 9000]) };

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { seedsOf } from "../support/nightly.ts";
-import { draw } from "./draw.ts";
+import { draw, drawSubtle } from "./draw.ts";
 import { described, faultsOf } from "./judge.ts";
 import { simulate } from "./simulated.ts";
 
@@ -14,6 +14,13 @@ for (const seed of seedsOf("1-100", "1-1000"))
     const [summary, ...others] = simulate(run);
     assert.deepEqual(faultsOf(run.causes, summary), [], described(run, summary));
     for (const other of others) assert.deepEqual(other.timeline, summary.timeline, "all agents tell the same");
+  });
+
+for (const seed of seedsOf("1-60", "1-600"))
+  it(`subtle seed ${seed}`, () => {
+    const run = drawSubtle(seed);
+    const [summary] = simulate(run);
+    assert.deepEqual(faultsOf(run.causes, summary), [], described(run, summary));
   });
 
 const STEADY = { seed: 2, healthy: "nothing", agents: 3, isOpen: true, size: 20, causes: [] };

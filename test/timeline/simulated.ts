@@ -21,11 +21,12 @@ const EVALUATION = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 
 
 /**
  * Returns the summaries of all agents that are left. It sets `name` on each cause that hits an agent. If the run has a
- * `log`, the target adds each request to it.
+ * `log`, the target adds each request to it, and its `answerOf` replaces the usual one.
  */
 export function simulate(run, seconds = SECONDS) {
   const random = new Random(run.seed);
-  const stage = { run, random, startMs: Infinity, answer: (path, nowS) => answerOf(run, path, nowS, random) };
+  const answer = (path, nowS, scenario) => (run.answerOf ?? answerOf)(run, path, nowS, random, scenario);
+  const stage = { run, random, startMs: Infinity, answer };
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
   const world = new World(run.seed, { threading });
   using _ = threadTime(stage);
@@ -77,7 +78,7 @@ function runnerOf(stage, thread, ofThread, agent) {
     };
     const next = () => {
       if (step === paths.length) return later(() => end("complete"), random.between(...thinkMs));
-      const request = { method: "GET", origin: ORIGIN, path: paths[step], headers: [], body: null };
+      const request = { method: "GET", origin: ORIGIN, path: paths[step], headers: [], body: null, scenario };
       session.send(operations[step++], request, { onDone: next }, monotonicMs());
     };
     const begin = (intendedMs, startMs) => {

@@ -5,7 +5,7 @@
 import { monotonicMs } from "../../node/timing/clock.ts";
 import { Read } from "../../node/timing/receive-times.ts";
 import { EPOCH_MS } from "../../sim/world/world.ts";
-import { isActive } from "./draw.ts";
+import { isActive, OF_NETWORK } from "./draw.ts";
 
 const TIMEOUT_MS = 30_000;
 export const PROTOCOLS = { counts: { send() {}, settle() {} }, endIteration() {}, forget() {} };
@@ -46,7 +46,7 @@ export function publish(stage, world, plan) {
 
 function plant(world, ids, cause) {
   const id = ids[cause.agent % ids.length];
-  if (["killed", "cut off", "paused", "short of CPU"].includes(cause.what)) cause.name = id;
+  if (["killed", "cut off", "paused", "short of CPU", ...OF_NETWORK].includes(cause.what)) cause.name = id;
   if (cause.what === "killed") world[cause.forS > 6.5 ? "crash" : "unplug"](id);
   if (cause.what === "paused") world.pause(id, 1000 * cause.forS);
   if (cause.what === "main thread stalled") world.slow(id, [1000 * cause.forS, 1000 * cause.forS], 1);
@@ -81,15 +81,20 @@ function endOf(sentS, endS, isStream, death) {
   return !isStream && endS > timeoutS ? { endS: timeoutS, error: "timeout" } : { endS, error: null };
 }
 
-/** Sends a request to the target, whose clock stands still while it is frozen. */
-function send({ run, answer, startMs: zeroMs }, thread, later, { path, agent }, sink, startMs) {
+/** Sends a request to the target, whose clock stands still while it is frozen. Lost packets look the same to their agent. */
+function send({ run, answer, random, startMs: zeroMs }, thread, later, { path, agent, scenario }, sink, startMs) {
   const nowS = () => (thread.nowMs - zeroMs) / 1000;
   const sentS = nowS();
-  const [freeze, death] = ["freezes", "dies"].map((what) => run.causes.find((one) => one.what === what));
+  const own = run.causes.filter((one) => !OF_NETWORK.includes(one.what) || one.agent % run.agents === agent);
+  const causeOf = (...kinds) => own.find((one) => kinds.includes(one.what));
+  const [freeze, death] = [causeOf("freezes", "loses packets", "never reaches"), causeOf("dies", "rejected")];
+  const loss = causeOf("loses some packets");
+  const resentMs = loss && isActive(loss, sentS) && random.next() < 0.6 ? random.pick([400, 600, 1400, 3000]) : 0;
   const frozenS = (untilS) =>
     freeze ? Math.max(0, Math.min(untilS, freeze.atS + freeze.forS) - Math.max(sentS, freeze.atS)) : 0;
   const after = (ms) => (frozenS(sentS + ms / 1000) > 0 ? sentS + ms / 1000 + frozenS(Infinity) : sentS + ms / 1000);
-  const { status, waitMs, bodyMs, body, isStream = false } = answer(path, sentS);
+  const { status, waitMs: ownMs, bodyMs, body, isStream = false } = answer(path, sentS, scenario);
+  const waitMs = ownMs + resentMs;
   const isUnsent = run.causes.some((one) => one.cutsTarget && one.agent % run.agents === agent && isActive(one, sentS));
   const headS = isUnsent ? Infinity : after(waitMs);
   const { endS, error } = endOf(sentS, isUnsent ? Infinity : after(waitMs + bodyMs), isStream, death);

@@ -46,7 +46,7 @@ export function periodFigure(summary: Summary): Figure | null {
 /** Returns a text that changes when a period begins or ends, and not while it only gets longer. */
 export function periodStatus(summary: Summary): string {
   const period = currentPeriod(summary);
-  return period === undefined ? "" : periodLabel(period);
+  return period === undefined ? "" : periodLabel(period, summary);
 }
 
 export function shortfallText(reason: string): string {

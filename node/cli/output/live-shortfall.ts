@@ -60,6 +60,7 @@ function causeText(period: Period, summary: Summary): string {
   if (ofOtherRun !== null) return ofOtherRun;
   // More VUs or agents would only leave more requests waiting.
   if (side === "target") return "requests wait for the target, so iterations are dropped";
+  if (kind === "unreachable") return "some agents have trouble reaching the target; check their network";
   if (kind === "agent_lost") return `the share of ${counted(count, "lost agent")} was not sent`;
   if (kind === "no_quorum") return "the agents could not reach a majority of the swarm";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";

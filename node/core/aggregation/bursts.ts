@@ -38,7 +38,11 @@ interface Part {
  * `requests` has the number of requests in each slot, the events included. Bursts less than `gapMs` apart are one. With
  * `isNeverUsual`, the quietest part can be a burst too.
  */
-export function burstsOf(counts: Counts, requests: readonly number[], gapMs: number, isNeverUsual = false): Burst[] {
+export function burstsOf(
+  counts: Counts,
+  requests: readonly number[],
+  { gapMs = MAX_GAP_MS, minShare = MIN_SHARE, isNeverUsual = false } = {},
+): Burst[] {
   const events = Array.from(requests, (_, slot) => counts.get(slot) ?? 0);
   if (sum(events) < MIN_EVENTS) return [];
   const totals = new Totals(events, requests);
@@ -48,7 +52,7 @@ export function burstsOf(counts: Counts, requests: readonly number[], gapMs: num
     totals.oddsIn(part) > TIMES_THE_QUIETEST * totals.oddsIn(quietest) &&
     evidenceOf(totals.in(part), totals.in(quietest)) >= MIN_EVIDENCE;
   const isBurst = (part: Part): boolean =>
-    totals.eventsIn(part) >= MIN_SHARE * totals.requestsIn(part) && (isNeverUsual || standsOut(part));
+    totals.eventsIn(part) >= minShare * totals.requestsIn(part) && (isNeverUsual || standsOut(part));
   const joined: { first: number; last: number }[] = [];
   for (const { from, until } of parts.filter(isBurst)) {
     const own = events.slice(from, until);
@@ -60,11 +64,10 @@ export function burstsOf(counts: Counts, requests: readonly number[], gapMs: num
   return joined.map(({ first, last }) => burstOf(first, last, totals)).filter((one) => one.events >= MIN_EVENTS);
 }
 
-/** Returns true if `count` failures in a row are too many to be chance, among all the requests of `all`. */
-export function isUnusualRow(count: number, all: Tally): boolean {
-  const others = { events: Math.max(0, all.events - count), requests: Math.max(0, all.requests - count) };
-  const evidence = evidenceOf({ events: count, requests: count }, others);
-  return count >= MIN_EVENTS && evidence >= MIN_EVIDENCE + 2 * Math.log(all.requests);
+/** Returns true if chance cannot explain the events of `own`, which may lie anywhere among the requests of `others`. */
+export function isUnusual(own: Tally, others: Tally): boolean {
+  const needed = MIN_EVIDENCE + 2 * Math.log(own.requests + others.requests);
+  return own.events >= MIN_EVENTS && evidenceOf(own, others) >= needed;
 }
 
 /** Sums the events and the requests of any part in constant time. */

@@ -8,6 +8,7 @@ import type { Plan } from "../../plan/types.ts";
 import type { IterationCounts, Period, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { compareText, tagOf } from "./series-table.ts";
+import { sum } from "./sums.ts";
 import type { VuLedger } from "./vu-time.ts";
 
 /** A period that was last seen longer ago than this has ended. Reports are up to two seconds old. */
@@ -38,24 +39,39 @@ export interface Span {
   readonly untilMs: number;
 }
 
-type Details = Pick<Period, "count" | "detail" | "otherDetails" | "share" | "slowMs" | "usualMs">;
-type OfOverlap = Pick<Period, "owner" | "sameTarget" | "took">;
+/** The part of a period of renewal in which the agents of the period `after` waited to resume. */
+export type Wait = Span & { readonly after: Found<"no_quorum"> };
 
-export interface Found extends Span, Details, OfOverlap {
-  readonly kind: Period["kind"];
-  readonly names?: readonly string[];
-  readonly isTotal?: boolean;
-  readonly isOutage?: boolean;
-  /** True for errors that came only after a long wait. */
-  readonly hasWaited?: boolean;
-  readonly isOngoing: boolean;
-  /** The part of a period of renewal in which the agents of the period `after` waited to resume. */
-  wait?: (Span & { readonly after: Found }) | null;
-  /** The load that a period has cost is known only once all periods are. */
-  missedIterations?: number;
-  missedVuMs?: number;
-  withoutVu?: number;
-  causedBy?: string;
+type Named = { names: readonly string[] };
+type Counted = { count: number; share: number };
+type Durations = Named & Counted & { slowMs: number; usualMs: number; spells?: number };
+
+/** What each kind of period says. `Period` describes the fields. */
+interface Facts {
+  no_answer: Named & { share: number; total?: true; outage: true; isOfOneThread?: boolean };
+  /** `hasWaited` is true for errors that came only after a long wait. */
+  errors: Named &
+    Counted & { detail: string; otherDetails?: string[]; total?: true; outage?: boolean; hasWaited?: boolean };
+  slow: Durations;
+  slowing: Durations;
+  /** `suffered` counts the requests of these agents that got no response, or a very late one. */
+  unreachable: Named & Counted & { detail?: string; suffered: number };
+  agent_lost: Named & { count: number };
+  no_quorum: Partial<Named> & { count: number; total?: true };
+  /** `isEvident` is false if the only sign is a few late iterations, as on any busy machine. */
+  overloaded: Partial<Named> & { count?: number; detail?: string; isEvident: boolean };
+  vu_limit: { detail: string };
+  renewal: { count?: number; detail?: string; share: number; wait?: Wait };
+  overlap: Pick<Period, "names" | "owner" | "sameTarget" | "took"> & { share: 0 };
+}
+
+export type Found<K extends Period["kind"] = Period["kind"]> = {
+  [Kind in K]: Readonly<Span & { kind: Kind; ongoing: boolean } & Facts[Kind]>;
+}[K];
+
+/** Load that a period has cost. A period may have several such entries. */
+export interface Cost extends Pick<Period, "missedIterations" | "missedVuSeconds" | "withoutVu"> {
+  readonly period: Found;
 }
 
 export const lengthOf = ({ fromMs, untilMs }: Span): number => untilMs - fromMs;
@@ -63,14 +79,19 @@ export const overlap = (a: Span, b: Span): boolean => a.fromMs < b.untilMs && b.
 export const overlapMs = (a: Span, b: Span): number =>
   Math.max(0, Math.min(a.untilMs, b.untilMs) - Math.max(a.fromMs, b.fromMs));
 
+export const spanOf = (all: readonly Span[]): Span => ({
+  fromMs: Math.min(...all.map(({ fromMs }) => fromMs)),
+  untilMs: Math.max(...all.map(({ untilMs }) => untilMs)),
+});
+
 export const isMostlyIn = (one: Span, other: Span): boolean => 2 * overlapMs(one, other) > lengthOf(one);
 
 /** Returns what is left of a period around `gaps`, which must be in order. Parts may have no length. */
-export function partsAround<T extends Span & { readonly isOngoing: boolean }>(period: T, gaps: readonly Span[]): T[] {
+export function partsAround<T extends Span & { readonly ongoing: boolean }>(period: T, gaps: readonly Span[]): T[] {
   const parts: T[] = [];
   let { fromMs } = period;
   for (const gap of gaps) {
-    parts.push({ ...period, fromMs, untilMs: gap.fromMs, isOngoing: false });
+    parts.push({ ...period, fromMs, untilMs: gap.fromMs, ongoing: false });
     fromMs = Math.max(fromMs, gap.untilMs);
   }
   return [...parts, { ...period, fromMs }];
@@ -90,6 +111,12 @@ export function countsByKey({ merged }: TimelineInput, metric: string): Map<stri
 export function allCounts({ merged }: TimelineInput, metric: string): Counts {
   return countsOf(merged.readings.tableOf(metric).all);
 }
+
+export const slotsOf = ({ fromMs, untilMs }: Span): number[] =>
+  Array.from({ length: slotAt(untilMs - 1) - slotAt(fromMs) + 1 }, (_, i) => slotAt(fromMs) + i);
+
+export const countIn = (counts: Counts | undefined, span: Span): number =>
+  sum(slotsOf(span).map((slot) => counts?.get(slot) ?? 0));
 
 /** Returns the endpoints or agents whose first and last events of this kind lie around some part of `span`. */
 export function namesAround(span: Span, { merged }: TimelineInput, metric: string, key = ""): string[] {
@@ -121,12 +148,14 @@ export function endpointCountOf({ merged }: TimelineInput): number {
 }
 
 /** Groups the periods that cover about the same time and are `alike`. Each group begins with the one of the most requests. */
-export function concurrent(all: readonly Found[], alike: (a: Found, b: Found) => boolean = () => true): Found[][] {
-  const groups: Found[][] = [];
-  const isWith = (a: Found, b: Found): boolean =>
-    2 * overlapMs(a, b) > Math.max(lengthOf(a), lengthOf(b)) && alike(a, b);
-  for (const one of all.toSorted((a, b) => b.count! - a.count!)) {
-    const group = groups.find(([main]) => isWith(main!, one));
+export function concurrent<T extends Span & { readonly count: number }>(
+  all: readonly T[],
+  alike: (a: T, b: T) => boolean = () => true,
+): [T, ...T[]][] {
+  const groups: [T, ...T[]][] = [];
+  const isWith = (a: T, b: T): boolean => 2 * overlapMs(a, b) > Math.max(lengthOf(a), lengthOf(b)) && alike(a, b);
+  for (const one of all.toSorted((a, b) => b.count - a.count)) {
+    const group = groups.find(([main]) => isWith(main, one));
     if (group === undefined) groups.push([one]);
     else group.push(one);
   }

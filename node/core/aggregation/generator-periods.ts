@@ -1,12 +1,11 @@
-// Finds the periods in which load had no owner, no lease, no CPU or no free VU, and gives each the iterations that were
-// dropped in it.
+// Finds the periods in which load had no owner, no lease, no CPU or no free VU, and says which period each dropped iteration
+// belongs to.
 
 import { type Counts, PER_SECOND, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
 import { LEASE_WINDOWS, WINDOW_MS } from "../limits.ts";
-import { type Chain, chainsOf, countIn, foundOf, slotsOf } from "./chains.ts";
-import type { Found, TimelineInput } from "./found-period.ts";
-import { allCounts, countsByKey, isOngoing, namesAround, overlap } from "./found-period.ts";
-import { waitIn } from "./renewal-periods.ts";
+import { type Chain, chainsOf, timesOf } from "./chains.ts";
+import type { Cost, Found, TimelineInput } from "./found-period.ts";
+import { allCounts, countIn, countsByKey, isOngoing, namesAround, overlap, slotsOf } from "./found-period.ts";
 import { compareText } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
@@ -20,52 +19,63 @@ export const TAKEOVER_MS = (LEASE_WINDOWS + 1) * WINDOW_MS;
 const RECOVERY_MS = 3000;
 const MIN_LATE = 10;
 
-const OF_CPU = ["late"];
-const OF_RESOURCES = ["no_connection"];
 const OF_VUS = ["max_vus", "vus_elsewhere"];
 
-/** `ofTarget` gains the iterations that were dropped because requests waited for the target. */
-export function generatorPeriodsOf(
-  input: TimelineInput,
-  ofTarget: readonly Found[],
-  renewals: readonly Found[],
-): Found[] {
-  const drops = countsByKey(input, PER_SECOND.dropped);
+/** Returns the periods in which agents were lost or had no quorum. */
+export function absencesOf(input: TimelineInput): Found[] {
   const lost = lostAgentsOf(input);
-  const absent = [...lost, ...withoutQuorum(input, lost)];
-  const waits = ofTarget.filter(
-    ({ kind, detail, hasWaited }) => kind !== "errors" || detail === "timeout" || detail === "status 504" || hasWaited,
-  );
-  for (const one of renewals)
-    one.wait = waitIn(
-      one,
-      absent.filter(({ kind }) => kind === "no_quorum"),
-    );
-  const held = [...absent, ...renewals.filter(({ wait }) => wait !== null)];
-  const overloaded = overloadedOf(input, dropsOf(drops, OF_CPU), held);
-  const limited = (kind: Found["kind"], reasons: readonly string[], causes: readonly Found[]): Found[] => {
-    const own = withoutEffectsOf(causes, dropsOf(drops, reasons), kind === "vu_limit");
-    return chainsOf(own).map((chain) => ({
-      ...foundOf(kind, chain, input),
-      detail: mostFrequent(reasons, (reason) => countIn(drops.get(reason), chain)),
-      missedIterations: countIn(own, chain),
-      withoutVu: kind === "vu_limit" ? countIn(own, chain) : 0,
-    }));
+  return [...lost, ...withoutQuorum(input, lost)];
+}
+
+/** Gives each drop to the period among `others` that explains it, or else to a shortage of CPU, resources or VUs. */
+export function shortagesOf(input: TimelineInput, others: readonly Found[]): { shortages: Found[]; costs: Cost[] } {
+  const drops = countsByKey(input, PER_SECOND.dropped);
+  const dropsOf = (...reasons: string[]): Counts => added(reasons.map((reason) => drops.get(reason) ?? new Map()));
+  const [waits, held] = [others.filter(keepsRequests), others.filter(withholdsLoad)];
+  const ofCpu = overloadedOf(input, dropsOf("late"), held);
+  const ofResources = divided(dropsOf("no_connection"), waits, (chain) => ({
+    kind: "overloaded",
+    ...timesOf(chain, input),
+    detail: "no_connection",
+    isEvident: true,
+  }));
+  const overloads = ofCpu.own.map(({ period }) => period).filter((one) => one.kind === "overloaded" && one.isEvident);
+  const ofVus = divided(dropsOf(...OF_VUS), [...waits, ...overloads, ...held], (chain) => ({
+    kind: "vu_limit",
+    ...timesOf(chain, input),
+    detail: OF_VUS.reduce((a, b) => (countIn(drops.get(b), chain) > countIn(drops.get(a), chain) ? b : a)),
+  }));
+  const withoutVu = [...ofVus.own, ...ofVus.effects].map((cost) => ({
+    ...cost,
+    withoutVu: cost.missedIterations ?? 0,
+  }));
+  return {
+    shortages: [...ofCpu.own, ...ofResources.own, ...ofVus.own].map(({ period }) => period),
+    costs: [...ofCpu.own, ...ofCpu.effects, ...ofResources.own, ...ofResources.effects, ...withoutVu],
   };
-  return [
-    ...absent,
-    ...overloaded,
-    ...limited("overloaded", OF_RESOURCES, waits),
-    ...limited("vu_limit", OF_VUS, [...waits, ...overloaded.filter(isEvident), ...held]),
-  ];
 }
 
-/** Returns false for an overload whose only sign is a few late iterations, as on any busy machine. */
-export function isEvident({ kind, count, detail, missedIterations = 0 }: Found): boolean {
-  return kind !== "overloaded" || count !== undefined || detail !== undefined || missedIterations >= MIN_LATE;
+function keepsRequests(one: Found): boolean {
+  if (one.kind === "errors") return one.detail === "timeout" || one.detail === "status 504" || one.hasWaited === true;
+  if (one.kind === "unreachable") return one.detail === undefined || one.detail === "timeout";
+  return one.kind === "no_answer" || one.kind === "slow" || one.kind === "slowing";
 }
 
-function lostAgentsOf(input: TimelineInput): Found[] {
+export const withholdsLoad = (one: Found): boolean =>
+  one.kind === "agent_lost" || one.kind === "no_quorum" || (one.kind === "renewal" && one.wait !== undefined);
+
+/** `own` has the new periods, and `effects` what belongs to earlier ones. */
+type Divided = Record<"own" | "effects", Cost[]>;
+
+function divided(drops: Counts, causes: readonly Found[], periodOf: (chain: Chain) => Found): Divided {
+  const { rest, effects } = effectsOf(causes, drops);
+  return {
+    own: chainsOf(rest).map((chain) => ({ period: periodOf(chain), missedIterations: countIn(rest, chain) })),
+    effects,
+  };
+}
+
+function lostAgentsOf(input: TimelineInput): Found<"agent_lost">[] {
   const groups: { agent: string; fromMs: number; untilMs: number }[][] = [];
   const all = input.unreported.map(({ agent, afterSeconds, maxSeconds }) => ({
     agent,
@@ -81,65 +91,71 @@ function lostAgentsOf(input: TimelineInput): Found[] {
     const untilMs = input.hasEmptyZone ? input.elapsedMs : Math.max(...group.map((one) => one.untilMs));
     const names = group.map(({ agent }) => agent);
     const { fromMs } = group[0]!;
-    return { kind: "agent_lost", fromMs, untilMs, names, count: names.length, isOngoing: isOngoing(untilMs, input) };
+    return { kind: "agent_lost", fromMs, untilMs, names, count: names.length, ongoing: isOngoing(untilMs, input) };
   });
 }
 
-function withoutQuorum(input: TimelineInput, lost: readonly Found[]): Found[] {
+function withoutQuorum(input: TimelineInput, lost: readonly Found<"agent_lost">[]): Found[] {
   const counts = allCounts(input, PER_SECOND.noLease);
   return chainsOf(counts).map((chain) => {
     const agents = agentsIn(chain, counts, PER_SECOND.noLease, input);
-    const gone = sum(lost.filter((one) => overlap(one, chain)).map(({ count }) => count!));
+    const gone = sum(lost.filter((one) => overlap(one, chain)).map(({ count }) => count));
     const isTotal = 2 * (agents.count + gone) >= input.membersAt(chain.fromMs);
-    return { ...foundOf("no_quorum", chain, input), ...(isTotal ? { isTotal, count: agents.count } : agents) };
+    return {
+      kind: "no_quorum",
+      ...timesOf(chain, input),
+      ...(isTotal ? { total: true, count: agents.count } : agents),
+    };
   });
 }
 
 /** What falls due while an agent has no lease, or while VUs move, is dropped as late without any shortage of CPU. */
-function overloadedOf(input: TimelineInput, late: Counts, absent: readonly Found[]): Found[] {
+function overloadedOf(input: TimelineInput, late: Counts, absent: readonly Found[]): Divided {
   const [paused, busy] = [allCounts(input, PER_SECOND.paused), allCounts(input, PER_SECOND.busy)];
   const short = added([paused, busy]);
   const [inShortage, others] = split(late, (slot) => short.has(slot) || short.has(slot + 1));
-  const own = added([inShortage, withoutEffectsOf(absent, others)]);
+  const { rest, effects } = effectsOf(absent, others);
+  const missed = added([inShortage, rest]);
   const behind = allCounts(input, PER_SECOND.behind);
   let earliest = 0;
-  return chainsOf(added([short, own])).map((chain) => {
+  const own = chainsOf(added([short, missed])).map((chain): Cost => {
     const isPaused = countIn(paused, chain) > countIn(busy, chain);
     const [counts, metric] = isPaused ? [paused, PER_SECOND.paused] : [busy, PER_SECOND.busy];
     // A generator falls behind for some time before its first arrival expires.
     let { first } = chain;
     if (!isPaused) while (first > earliest && behind.has(first - 1)) first--;
     earliest = chain.last + 1;
-    return {
-      ...foundOf("overloaded", { ...chain, fromMs: startMsOf(first) }, input),
-      ...(countIn(short, chain) > 0 && agentsIn(chain, counts, metric, input)),
+    const [isShort, missedIterations] = [countIn(short, chain) > 0, countIn(missed, chain)];
+    const period: Found = {
+      kind: "overloaded",
+      ...timesOf({ ...chain, fromMs: startMsOf(first) }, input),
+      ...(isShort && agentsIn(chain, counts, metric, input)),
       ...(isPaused && { detail: "paused" }),
-      missedIterations: countIn(own, chain),
+      isEvident: isShort || missedIterations >= MIN_LATE,
     };
+    return { period, missedIterations };
   });
+  return { own, effects };
 }
 
-/**
- * Gives the drops that began during one of `causes` to that cause, for as long as it lasts, and returns the others. Drops
- * that had begun before it have another cause.
- */
-function withoutEffectsOf(causes: readonly Found[], drops: Counts, lackVus = false): Counts {
+/** Drops that began during one of `causes` are its effects, for as long as it lasts. Earlier ones have another cause. */
+function effectsOf(causes: readonly Found[], drops: Counts): { rest: Counts; effects: Cost[] } {
   const rest = new Map(drops);
-  const reachOf = ({ kind, untilMs, wait, slowMs = 0 }: Found): number =>
-    (wait?.untilMs ?? untilMs) + slowMs + RECOVERY_MS + (kind === "agent_lost" ? TAKEOVER_MS : 0);
-  for (const { first, last } of chainsOf(drops)) {
-    const covers = (one: Found, slot: number): boolean =>
-      slotAt(one.fromMs) - 1 <= slot && startMsOf(slot) < reachOf(one);
+  const effects: Cost[] = [];
+  for (const { first, last } of chainsOf(drops))
     for (let slot = first; slot <= last; slot++) {
-      const cause = causes.find((one) => covers(one, slot));
-      if (cause === undefined) break;
-      const count = rest.get(slot) ?? 0;
-      cause.missedIterations = (cause.missedIterations ?? 0) + count;
-      if (lackVus) cause.withoutVu = (cause.withoutVu ?? 0) + count;
+      const period = causes.find((one) => slotAt(one.fromMs) - 1 <= slot && startMsOf(slot) < endOf(one) + RECOVERY_MS);
+      if (period === undefined) break;
+      effects.push({ period, missedIterations: rest.get(slot) ?? 0 });
       rest.delete(slot);
     }
-  }
-  return rest;
+  return { rest, effects };
+}
+
+/** Returns the time until which a period keeps load from being sent. */
+function endOf(one: Found): number {
+  if (one.kind === "renewal") return (one.wait ?? one).untilMs;
+  return one.untilMs + (one.kind === "agent_lost" ? TAKEOVER_MS : "slowMs" in one ? one.slowMs : 0);
 }
 
 /** The names are left out if more agents had such a time somewhere around this one than were in it at once. */
@@ -153,12 +169,6 @@ function agentsIn(
   const members = namesAround(chain, input, metric);
   return { count, names: members.length === count ? members.map(input.nameOf).sort(compareText) : [] };
 }
-
-const dropsOf = (drops: ReadonlyMap<string, Counts>, reasons: readonly string[]): Counts =>
-  added(reasons.map((reason) => drops.get(reason) ?? new Map()));
-
-const mostFrequent = (names: readonly string[], countOf: (name: string) => number): string =>
-  names.reduce((most, name) => (countOf(name) > countOf(most) ? name : most));
 
 function added(all: readonly Counts[]): Counts {
   const sums = new Map<number, number>();

@@ -3,8 +3,8 @@
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
-import { type Found, lengthOf, type Span, type TimelineInput } from "./found-period.ts";
-import { TAKEOVER_MS } from "./generator-periods.ts";
+import { type Cost, type Found, lengthOf, type Span, type TimelineInput } from "./found-period.ts";
+import { TAKEOVER_MS, withholdsLoad } from "./generator-periods.ts";
 import { sum } from "./sums.ts";
 import type { VuLedger } from "./vu-time.ts";
 
@@ -15,26 +15,23 @@ const MAX_WITHOUT_OWNER_MS = 8000;
 /** A lost agent's results are missing from its last report on, and its load moves a little after its removal. */
 const MARGIN_MS = 1000;
 
-export function addLostLoad(periods: readonly Found[], input: TimelineInput): void {
-  const { iterations, plan } = input;
-  const absent = periods.filter(
-    ({ kind, detail, wait }) => kind === "agent_lost" || kind === "no_quorum" || detail === "paused" || wait,
-  );
+/** `dropped` has what the periods have cost in iterations that the agents did report. */
+export function lostLoadOf(periods: readonly Found[], dropped: readonly Cost[], input: TimelineInput): Cost[] {
+  const { iterations, plan, vuLedger } = input;
+  const absent = periods.filter((one) => withholdsLoad(one) || (one.kind === "overloaded" && one.detail === "paused"));
   // Fixed iterations have no time at which they are due, so any period can have lost all that its agents had left.
   const isFixed = plan.scenarios.some(({ executor }) => hasFixedIterations(executor));
   const arrivals = absent.map((one) => fractionOf(one, input) * (1 + arrivalsIn(withoutOwner(one, input), input)));
-  divided(iterations.lost, arrivals, isFixed ? Number.POSITIVE_INFINITY : MAX_EXCESS).forEach((count, i) => {
-    absent[i]!.missedIterations = (absent[i]!.missedIterations ?? 0) + count;
-  });
+  const counts = divided(iterations.lost, arrivals, isFixed ? Number.POSITIVE_INFINITY : MAX_EXCESS);
+  const costs = absent.map((period, i) => ({ period, missedIterations: counts[i]! }));
   // VUs that an agent has no room for lose their time too. They are dropped in a period of the target or of the agent.
-  const idle = [
-    ...new Set([...absent, ...periods.filter((one) => (one.missedIterations ?? 0) > (one.withoutVu ?? 0))]),
-  ];
-  if (input.vuLedger !== null && idle.length > 0) addLostVuTime(idle, input.vuLedger, input);
+  const full = dropped.filter((one) => one.missedIterations && !one.withoutVu).map(({ period }) => period);
+  const idle = [...new Set([...absent, ...full])];
+  return vuLedger === null || idle.length === 0 ? costs : [...costs, ...lostVuTimeOf(idle, vuLedger, input)];
 }
 
 /** Each live update comes through here with all intervals of the run, so the loop makes no objects. */
-function addLostVuTime(periods: readonly Found[], { lostMs, plannedMs }: VuLedger, input: TimelineInput): void {
+function lostVuTimeOf(periods: readonly Found[], { lostMs, plannedMs }: VuLedger, input: TimelineInput): Cost[] {
   const { widthMs, elapsedMs } = input;
   const reaches = periods.map(reachOf);
   const fractions = Float64Array.from(periods, (one) => fractionOf(one, input));
@@ -53,7 +50,7 @@ function addLostVuTime(periods: readonly Found[], { lostMs, plannedMs }: VuLedge
     const factor = Math.min(MAX_EXCESS, lostMs[index]! / estimated);
     for (let i = 0; i < periods.length; i++) missedMs[i]! += factor * estimates[i]!;
   }
-  for (const [i, one] of periods.entries()) one.missedVuMs = Math.round(missedMs[i]!);
+  return periods.map((period, i) => ({ period, missedVuSeconds: Math.round(missedMs[i]!) / 1000 }));
 }
 
 /** Returns the arrivals that were planned in a time. */
@@ -67,21 +64,21 @@ export function arrivalsIn({ fromMs, untilMs }: Span, { plan, elapsedMs }: Timel
 }
 
 /** Returns the part of the load that the agents of a period had. */
-export function fractionOf({ kind, count, isTotal, fromMs, wait }: Found, input: TimelineInput): number {
-  if (wait) return fractionOf(wait.after, input);
-  const isOfAgents = kind === "agent_lost" || kind === "no_quorum" || kind === "overloaded";
-  if (!isOfAgents || isTotal || count === undefined) return 1;
-  return count / Math.max(count, input.membersAt(fromMs));
+export function fractionOf(one: Found, input: TimelineInput): number {
+  if (one.kind === "renewal" && one.wait) return fractionOf(one.wait.after, input);
+  if (one.kind !== "agent_lost" && one.kind !== "no_quorum" && one.kind !== "overloaded" && one.kind !== "unreachable")
+    return 1;
+  return one.count === undefined || "total" in one ? 1 : one.count / Math.max(one.count, input.membersAt(one.fromMs));
 }
 
 function reachOf(period: Found): Span {
-  const { fromMs, untilMs } = period.wait ?? period;
+  const { fromMs, untilMs } = (period.kind === "renewal" && period.wait) || period;
   return { fromMs: fromMs - MARGIN_MS, untilMs: untilMs + TAKEOVER_MS };
 }
 
 function withoutOwner(period: Found, input: TimelineInput): Span {
-  const { kind, fromMs, wait } = period;
-  if (wait) return wait;
+  const { kind, fromMs } = period;
+  if (kind === "renewal" && period.wait) return period.wait;
   const isTakenOver = kind !== "agent_lost" && 2 * fractionOf(period, input) < 1;
   const lengthMs = isTakenOver ? Math.min(MAX_WITHOUT_OWNER_MS, lengthOf(period)) : lengthOf(period);
   return { fromMs: fromMs - MARGIN_MS, untilMs: fromMs + lengthMs + MARGIN_MS };

@@ -1,25 +1,23 @@
 // Finds the periods in which other runs were active, and which shortages of this run they have caused.
 
-import {
-  hostAndPortOf,
-  OVERLAPS,
-  SHARED_RESOURCES,
-  type SharedResource,
-  takenKeyOf,
-} from "../../metrics/series/other-runs.ts";
+import { hostAndPortOf, OVERLAPS, SHARED_RESOURCES, takenKeyOf } from "../../metrics/series/other-runs.ts";
 import { type Counts, PER_SECOND, slotAt } from "../../metrics/series/per-second.ts";
 import { type Gauge, ORIGINS, OTHER } from "../../metrics/series/series.ts";
 import { countsByKey, type Found, isOngoing, lengthOf, type Span, type TimelineInput } from "./found-period.ts";
 import { compareText, tagOf } from "./series-table.ts";
 
-/** Returns the periods that matter most first. Those of `ofGenerator` that another run has caused gain its id. */
-export function overlapPeriodsOf(input: TimelineInput, ofGenerator: readonly Found[]): Found[] {
+/** Returns the periods that matter most first, and the runs that have caused some of `ofGenerator`. */
+export function overlapPeriodsOf(
+  input: TimelineInput,
+  ofGenerator: readonly Found[],
+): { overlaps: Found[]; causedBy: ReadonlyMap<Found, string> } {
   const { plan, merged, elapsedMs } = input;
   const taken = countsByKey(input, PER_SECOND.taken);
   const own = new Set([...plan.targets, ...merged.readings.tableOf(ORIGINS).by("origin").keys()].map(hostAndPortOf));
   own.delete("");
   const byRun = [...merged.readings.tableOf(OVERLAPS).by("run")].sort(([a], [b]) => compareText(a, b));
-  const periods = byRun.map(([run, all]): Found => {
+  const causedBy = new Map<Found, string>();
+  const overlaps = byRun.map(([run, all]): Found<"overlap"> => {
     const times = all.map(({ value }) => value as Gauge);
     const fromMs = Math.max(0, Math.min(...times.map(({ min }) => min)));
     const untilMs = Math.max(fromMs, Math.min(elapsedMs, Math.max(...times.map(({ max }) => max))));
@@ -29,13 +27,22 @@ export function overlapPeriodsOf(input: TimelineInput, ofGenerator: readonly Fou
       .at(-1);
     const took = SHARED_RESOURCES.filter((resource) => {
       const seconds = taken.get(takenKeyOf(resource, run));
-      return seconds !== undefined && blame(run, resource, seconds, ofGenerator, input);
+      if (seconds === undefined) return false;
+      const detail = resource === "cpu" ? undefined : "no_connection";
+      const caused = ofGenerator.filter(
+        (one) => one.kind === "overloaded" && one.detail === detail && covers(seconds, one),
+      );
+      for (const one of caused) causedBy.set(one, run);
+      // VUs that wait for a core, and requests that are given up at a limit, are in no period.
+      const isFelt =
+        resource === "cpu" ? covers(seconds, { fromMs: 0, untilMs: elapsedMs }) : merged.errors.get("generator");
+      return caused.length > 0 || Boolean(isFelt);
     });
     return {
       kind: "overlap",
       fromMs,
       untilMs,
-      isOngoing: isOngoing(untilMs, input),
+      ongoing: isOngoing(untilMs, input),
       share: 0,
       ...(run !== OTHER && { names: [run] }),
       ...(owner && { owner }),
@@ -43,27 +50,8 @@ export function overlapPeriodsOf(input: TimelineInput, ofGenerator: readonly Fou
       ...(took.length > 0 && { took }),
     };
   });
-  const weightOf = ({ took, sameTarget }: Found): number => (took === undefined ? 0 : 1) + (sameTarget ? 2 : 0);
-  return periods.sort((a, b) => weightOf(b) - weightOf(a) || lengthOf(b) - lengthOf(a));
-}
-
-/** Marks the shortages that `run` explains by taking a resource in these seconds. Returns whether this run has felt that. */
-function blame(
-  run: string,
-  resource: SharedResource,
-  seconds: Counts,
-  ofGenerator: readonly Found[],
-  { merged, elapsedMs }: TimelineInput,
-): boolean {
-  const detail = resource === "cpu" ? undefined : "no_connection";
-  const caused = ofGenerator.filter(
-    (one) => one.kind === "overloaded" && one.detail === detail && covers(seconds, one),
-  );
-  for (const one of caused) one.causedBy = run;
-  // VUs that wait for a core, and requests that are given up at a limit, are in no period.
-  const isFelt =
-    resource === "cpu" ? covers(seconds, { fromMs: 0, untilMs: elapsedMs }) : (merged.errors.get("generator") ?? 0) > 0;
-  return caused.length > 0 || isFelt;
+  const weightOf = ({ took, sameTarget }: Found<"overlap">): number => (took ? 1 : 0) + (sameTarget ? 2 : 0);
+  return { overlaps: overlaps.sort((a, b) => weightOf(b) - weightOf(a) || lengthOf(b) - lengthOf(a)), causedBy };
 }
 
 /** Returns true if at least half of a span's seconds are among `seconds`. The two are measured up to a second apart. */

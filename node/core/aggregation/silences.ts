@@ -7,15 +7,8 @@ import { type Counter, type Gauge, OTHER, type Trend } from "../../metrics/serie
 import { ANSWERS, FAILING, OUTCOMES, SILENCE, type SilenceSeries } from "../../metrics/series/silences.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { sketchCount } from "../../metrics/sketch.ts";
-import {
-  type Found,
-  lengthOf,
-  MAX_AGE_MS,
-  overlap,
-  partsAround,
-  type Span,
-  type TimelineInput,
-} from "./found-period.ts";
+import type { Found, Span, TimelineInput } from "./found-period.ts";
+import { lengthOf, MAX_AGE_MS, overlap, partsAround, spanOf } from "./found-period.ts";
 import type { Readings } from "./readings.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
@@ -42,11 +35,12 @@ interface Seen extends Span {
 
 interface Silence extends Span {
   readonly name: string;
-  readonly isOngoing: boolean;
+  readonly ongoing: boolean;
+  readonly threads: number;
 }
 
 /** Returns the silences in their order. */
-export function silencesOf(input: TimelineInput): Found[] {
+export function silencesOf(input: TimelineInput): Found<"no_answer">[] {
   const { readings } = input.merged;
   const names = [...readings.tableOf(SILENCE.span).by("endpoint").keys()];
   if (names.length === 0) return [];
@@ -181,25 +175,25 @@ class Subject {
     const fromMs = Math.max(least("fromMs"), most("beforeMs"));
     const untilMs = Math.min(most("untilMs"), least("afterMs"));
     if (same.length === 0 || untilMs - fromMs < MIN_OUTAGE_MS) return [];
-    const isOngoing = least("afterMs") === Number.POSITIVE_INFINITY && this.#input.elapsedMs - untilMs <= MAX_AGE_MS;
-    const found = { name: this.name, fromMs, untilMs, isOngoing };
-    return this.#isAgreed(found, sum(same.map(({ threads }) => threads))) ? [found] : [];
+    const ongoing = least("afterMs") === Number.POSITIVE_INFINITY && this.#input.elapsedMs - untilMs <= MAX_AGE_MS;
+    const found = { name: this.name, fromMs, untilMs, ongoing, threads: sum(same.map(({ threads }) => threads)) };
+    return this.#isAgreed(found) ? [found] : [];
   }
 
   /**
    * A thread that had answers before and after the period's start, and has seen no silence, must have asked nothing for
    * that long. When it did so is not known, so a silence that only one thread has seen is then not enough.
    */
-  #isAgreed(found: Silence, silent: number): boolean {
+  #isAgreed(found: Silence): boolean {
     const { agents, isFinal } = this.#input;
     const begun = this.#countBelow(ANSWERS.first, found.untilMs - THREAD_SLACK_MS);
     const asking = begun - this.#countBelow(ANSWERS.last, found.fromMs + THREAD_SLACK_MS);
     // The threads of a lost agent never say that they have ended.
-    const others = asking - silent - Math.ceil((begun * agents.lost) / Math.max(1, agents.reported));
+    const others = asking - found.threads - Math.ceil((begun * agents.lost) / Math.max(1, agents.reported));
     if (others <= 0) return true;
     const gaps = this.#countFrom(ANSWERS.gaps, lengthOf(found) - 2 * THREAD_SLACK_MS);
     const idle = isFinal ? 0 : this.sumOf(ANSWERS.idle);
-    return silent > 1 && others <= gaps + idle;
+    return found.threads > 1 && others <= gaps + idle;
   }
 
   #countFrom(metric: string, limit: number): number {
@@ -232,7 +226,7 @@ function withoutSuccesses(found: Silence, { merged, widthMs }: TimelineInput): S
  * Returns a silence of the whole target as an outage, unless slow endpoints explain it. Nor is it one if the others went
  * on answering after an endpoint had hung, until all VUs were waiting for that one.
  */
-function ofWholeTarget(found: Silence, endpoints: readonly Subject[], known: number): Found[] {
+function ofWholeTarget(found: Silence, endpoints: readonly Subject[], known: number): Found<"no_answer">[] {
   const asked = endpoints.filter(({ seen }) => seen.some((one) => overlap(one, found)));
   const hung = asked.filter((subject) => subject.isUnusual(found));
   const stoppedWithAll = ({ seen, fastestMs }: Subject): boolean => {
@@ -243,12 +237,12 @@ function ofWholeTarget(found: Silence, endpoints: readonly Subject[], known: num
   };
   if (asked.length > 0 && !(known === 1 ? hung.length > 0 : hung.some(stoppedWithAll))) return [];
   const names = asked.length === 1 && known > 1 && asked[0]!.name !== OTHER ? [asked[0]!.name] : [];
-  const { fromMs, untilMs, isOngoing } = found;
-  return [{ kind: "no_answer", fromMs, untilMs, names, share: 1, isTotal: true, isOutage: true, isOngoing }];
+  const { fromMs, untilMs, ongoing } = found;
+  return [{ kind: "no_answer", fromMs, untilMs, names, share: 1, total: true, outage: true, ongoing }];
 }
 
 /** Makes one outage of the endpoints that stopped and came back at about the same times. */
-function together(all: readonly Silence[], known: number): Found[] {
+function together(all: readonly Silence[], known: number): Found<"no_answer">[] {
   const groups: Silence[][] = [];
   const isNear = (a: Span, b: Span): boolean =>
     Math.abs(a.fromMs - b.fromMs) < MIN_OUTAGE_MS && Math.abs(a.untilMs - b.untilMs) < MIN_OUTAGE_MS;
@@ -259,10 +253,10 @@ function together(all: readonly Silence[], known: number): Found[] {
   }
   return groups.map((group) => ({
     kind: "no_answer",
-    fromMs: group[0]!.fromMs,
-    untilMs: Math.max(...group.map(({ untilMs }) => untilMs)),
-    isOngoing: group.some(({ isOngoing }) => isOngoing),
-    isOutage: true,
+    ...spanOf(group),
+    ongoing: group.some(({ ongoing }) => ongoing),
+    outage: true,
+    isOfOneThread: group.every(({ threads }) => threads <= 1),
     share: group.length / known,
     names: group.map(({ name }) => name),
   }));

@@ -2,31 +2,19 @@
 // and is then named once, by what tells the most.
 
 import { NO_RESPONSE } from "../../metrics/results.ts";
-import { PER_SECOND, SLOW_TIMES, USUAL_TIMES } from "../../metrics/series/per-second.ts";
-import { OTHER, type Trend } from "../../metrics/series/series.ts";
-import { trendQuantile } from "../../metrics/series/trend.ts";
-import { burstsOf, MAX_GAP_MS } from "./bursts.ts";
 import { errorPeriodsOf } from "./error-periods.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
-import { allCounts, concurrent, countsByKey, endpointCountOf, isOngoing, successesOf } from "./found-period.ts";
 import { isMostlyIn, lengthOf, overlap, overlapMs, partsAround, SLACK_MS } from "./found-period.ts";
 import { MIN_OUTAGE_MS, silencesOf } from "./silences.ts";
-import { sum } from "./sums.ts";
+import { slowPeriodsOf } from "./slow-periods.ts";
+import { MIN_SLOW_MS } from "./slowness.ts";
 
 /** Refusals make an ordinary long wait of one endpoint, just before or after them, a part of their silence. */
 const MIN_REST_MS = 10_000;
-/** A shorter time of slow answers shows in the percentiles. */
-const MIN_SLOW_MS = 3000;
 
-/** A request that fails with one of these causes has waited in vain, so the silence is the earlier and better sign. */
-const isTimeout = ({ detail }: Found): boolean => detail === "timeout";
-
-/** Returns true if failures say why the target gave no answer. A status can do so only if the requests waited for it. */
-function explains(errors: Found, silence: Found): boolean {
-  if (NO_RESPONSE.has(errors.detail!) || errors.detail === "status 504") return !isTimeout(errors);
-  const isSame = silence.isTotal || errors.names!.some((name) => silence.names!.includes(name));
-  return isSame === true && (isMostlyIn(errors, silence) || isMostlyIn(silence, errors));
-}
+type Silence = Found<"no_answer">;
+type Errors = Found<"errors">;
+type Slow = Found<"slow" | "slowing">;
 
 export function targetPeriodsOf(input: TimelineInput): Found[] {
   const silences = silencesOf(input);
@@ -34,77 +22,38 @@ export function targetPeriodsOf(input: TimelineInput): Found[] {
   const slow = slowPeriodsOf(input).filter((one) => !isBacklog(one, silences));
   const unexplained = silences
     .filter((one) => !slow.some((its) => isWaitForSlow(one, its)))
-    .flatMap((one) =>
-      without(
-        one,
-        errors.filter((its) => explains(its, one)),
-      ),
-    );
-  const withSilence = (one: Found): Found => {
+    .flatMap((one) => withoutExplained(one, errors));
+  const withSilence = (one: Errors): Errors => {
     const explained = silences.filter((other) => explains(one, other) && overlap(one, other));
-    const isOutage = one.isOutage === true || explained.some((other) => isMostlyIn(one, other));
-    return { ...one, isOutage, hasWaited: explained.length > 0 && !NO_RESPONSE.has(one.detail!) };
+    const outage = one.outage === true || explained.some((other) => isMostlyIn(one, other));
+    return { ...one, outage, hasWaited: explained.length > 0 && !NO_RESPONSE.has(one.detail) };
   };
-  return [
-    ...unexplained,
-    ...errors.filter((one) => !(isTimeout(one) && silences.some((other) => overlap(one, other)))).map(withSilence),
-    ...slow,
-  ];
+  // A request that has timed out has waited in vain, so the silence is the earlier and better sign.
+  const isSilence = (one: Errors): boolean => one.detail === "timeout" && silences.some((other) => overlap(one, other));
+  return [...unexplained, ...errors.filter((one) => !isSilence(one)).map(withSilence), ...slow];
+}
+
+/** Returns true if failures say why the target gave no answer. A status can do so only if the requests waited for it. */
+function explains(errors: Errors, silence: Silence): boolean {
+  if (NO_RESPONSE.has(errors.detail) || errors.detail === "status 504") return errors.detail !== "timeout";
+  const isSame = silence.total ?? errors.names.some((name) => silence.names.includes(name));
+  return isSame && (isMostlyIn(errors, silence) || isMostlyIn(silence, errors));
 }
 
 /** The requests that were sent during a silence are slow too. Only later ones show an endpoint that is slow. */
-function isBacklog(slow: Found, silences: readonly Found[]): boolean {
-  const first = silences.find((one) => overlap(one, slow));
-  return first !== undefined && lengthOf(slow) - overlapMs(first, slow) < MIN_SLOW_MS;
+function isBacklog(slow: Slow, silences: readonly Span[]): boolean {
+  const own = silences.filter((one) => overlap(one, slow));
+  if (slow.spells !== undefined) return 2 * own.length > slow.spells;
+  return own[0] !== undefined && lengthOf(slow) - overlapMs(own[0], slow) < MIN_SLOW_MS;
 }
 
 /** When an endpoint becomes very slow, nothing comes back until its first slow answer. */
-function isWaitForSlow(silence: Found, slow: Found): boolean {
-  return overlap(silence, slow) && lengthOf(silence) < slow.slowMs! + SLACK_MS;
+function isWaitForSlow(silence: Span, slow: Slow): boolean {
+  return overlap(silence, slow) && lengthOf(silence) < slow.slowMs + SLACK_MS;
 }
 
-function without(silence: Found, others: readonly Span[]): Found[] {
-  const gaps = others.filter((one) => overlap(one, silence));
-  const minMs = silence.isTotal || gaps.length === 0 ? MIN_OUTAGE_MS : MIN_REST_MS;
+function withoutExplained(silence: Silence, errors: readonly Errors[]): Silence[] {
+  const gaps = errors.filter((one) => explains(one, silence) && overlap(one, silence));
+  const minMs = silence.total || gaps.length === 0 ? MIN_OUTAGE_MS : MIN_REST_MS;
   return partsAround(silence, gaps).filter((part) => lengthOf(part) >= minMs);
-}
-
-function slowPeriodsOf(input: TimelineInput): Found[] {
-  const slow = allCounts(input, PER_SECOND.slow);
-  if (slow.size === 0) return [];
-  const requests = successesOf(input, slow);
-  const all = [...countsByKey(input, PER_SECOND.slow)].flatMap(([endpoint, counts]) => {
-    const [slowMs, usualMs] = [SLOW_TIMES, USUAL_TIMES].map((metric) => medianOf(metric, endpoint, input));
-    // VUs that wait for slow answers ask again only after those, so their requests come in waves.
-    return burstsOf(counts, requests, MAX_GAP_MS + slowMs!)
-      .filter((burst) => lengthOf(burst) >= MIN_SLOW_MS)
-      .map(({ fromMs, untilMs, events, requests: asked }): Found => ({
-        kind: "slow",
-        fromMs,
-        untilMs,
-        count: events,
-        share: events / asked,
-        slowMs: slowMs!,
-        usualMs: usualMs!,
-        names: endpoint === OTHER || endpointCountOf(input) < 2 ? [] : [endpoint],
-        isOngoing: isOngoing(untilMs + (input.isFinal ? 0 : slowMs!), input),
-      }));
-  });
-  return together(all);
-}
-
-function medianOf(metric: string, endpoint: string, { merged }: TimelineInput): number {
-  const trend = merged.readings.tableOf(metric).select({ endpoint })[0]?.value as Partial<Trend> | undefined;
-  return trend?.sketch === undefined ? 0 : Number(trendQuantile(trend.sketch, 0.5).toPrecision(2));
-}
-
-/** Makes one period of the endpoints that were slow at the same time. It has the times of the one with the most requests. */
-function together(all: readonly Found[]): Found[] {
-  return concurrent(all).map((group) => ({
-    ...group[0]!,
-    fromMs: Math.min(...group.map(({ fromMs }) => fromMs)),
-    count: sum(group.map(({ count }) => count!)),
-    share: Math.min(1, sum(group.map(({ share }) => share!))),
-    names: group.flatMap(({ names }) => names!),
-  }));
 }

@@ -5,13 +5,14 @@ import { mostSeriousFirst } from "../../common/seriousness.ts";
 import { nonZero } from "../../metrics/results.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import type { Outage, Period, Summary } from "../summary-type.ts";
-import { type Found, isMostlyIn, lengthOf, type TimelineInput } from "./found-period.ts";
-import { generatorPeriodsOf, isEvident } from "./generator-periods.ts";
-import { addLostLoad, arrivalsIn, fractionOf } from "./lost-load.ts";
+import { type Cost, type Found, isMostlyIn, lengthOf, type TimelineInput } from "./found-period.ts";
+import { absencesOf, shortagesOf } from "./generator-periods.ts";
+import { arrivalsIn, fractionOf, lostLoadOf } from "./lost-load.ts";
 import { overlapPeriodsOf } from "./overlap-periods.ts";
 import { renewalPeriodsOf } from "./renewal-periods.ts";
 import { sum } from "./sums.ts";
 import { targetPeriodsOf } from "./target-periods.ts";
+import { isEffectOf, unreachablePeriodsOf } from "./unreachable-periods.ts";
 
 /** The summary keeps this many periods, outages and names, because each makes every live update larger. */
 const MAX_PERIODS = 50;
@@ -34,6 +35,8 @@ const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
   no_answer: "target",
   errors: "target",
   slow: "target",
+  slowing: "target",
+  unreachable: "generator",
   agent_lost: "generator",
   no_quorum: "generator",
   overloaded: "generator",
@@ -42,29 +45,42 @@ const SIDES: Readonly<Record<Period["kind"], Period["side"]>> = {
   overlap: "other_run",
 };
 
+/** These fields of a period reach the summary as they are. */
+const TOLD_FACTS: ReadonlySet<string> = new Set<keyof Period>([
+  ...(["count", "detail", "otherDetails", "total", "outage", "ongoing"] as const),
+  ...(["slowMs", "usualMs", "spells", "owner", "sameTarget", "took"] as const),
+]);
+
+type Missed = Required<Omit<Cost, "period">>;
+
 /** `ownDelayMs` is the most that the generator may have added to a duration. */
 export function timelineOf(
   input: TimelineInput,
   ownDelayMs: number,
 ): Pick<Summary, "timeline" | "timelineOmitted" | "outages"> {
-  const { renewals, ofTarget } = renewalPeriodsOf(input, targetPeriodsOf(input));
-  const others = [...generatorPeriodsOf(input, ofTarget, renewals), ...renewals];
-  addLostLoad([...ofTarget, ...others], input);
-  const overlaps = overlapPeriodsOf(input, others).map((one) => periodOf(one, input));
+  const [seen, absent, unreachable] = [targetPeriodsOf(input), absencesOf(input), unreachablePeriodsOf(input)];
+  const { renewals, explained } = renewalPeriodsOf(input, seen, absent);
+  const ofTarget = seen.filter((one) => !explained.includes(one) && !isEffectOf(unreachable, one));
+  const { shortages, costs } = shortagesOf(input, [...ofTarget, ...unreachable, ...absent, ...renewals]);
+  const others = [...absent, ...shortages, ...renewals];
+  const costsOf = Map.groupBy([...costs, ...lostLoadOf(others, costs, input)], ({ period }) => period);
+  const missedIn = (...periods: Found[]): Missed => totalOf(periods.flatMap((one) => costsOf.get(one) ?? []));
+  const { overlaps, causedBy } = overlapPeriodsOf(input, others);
+  const told = (one: Found): Period => periodOf(one, missedIn(one), causedBy.get(one), input);
+  // An agent that is overloaded reads its answers late.
   const isOwnDelay = (one: Found): boolean =>
-    one.kind === "slow" &&
-    !one.missedIterations &&
-    2 * ownDelayMs >= one.slowMs! - one.usualMs! &&
-    others.some((other) => other.kind === "overloaded" && isMostlyIn(one, other));
+    shortages.some((other) => other.kind === "overloaded" && isMostlyIn(one, other)) &&
+    ("slowMs" in one ? 2 * ownDelayMs >= one.slowMs - one.usualMs : one.kind === "unreachable" && !one.detail);
+  const isTold = (one: Found): boolean =>
+    missedIn(one).missedIterations > 0 || (one.untilMs > (input.plan.warmUpMs ?? 0) && !isOwnDelay(one));
+  const bySide = [...Map.groupBy(others, ({ kind }) => SIDES[kind]).values()];
   const all = [
-    ...ofTarget
-      .filter((one) => one.untilMs > (input.plan.warmUpMs ?? 0) || one.missedIterations)
-      .filter((one) => !isOwnDelay(one)),
-    ...[...Map.groupBy(others, ({ kind }) => SIDES[kind]).values()].flatMap((ofSide) => worthTelling(ofSide, input)),
-  ].map((one) => periodOf(one, input));
+    ...[...ofTarget, ...unreachable].filter(isTold),
+    ...bySide.flatMap((ofSide) => worthTelling(ofSide, missedIn, input)),
+  ].map(told);
   // What is going on now must reach the live line, however little it has cost so far.
   const { now = [], past = [] } = Object.groupBy(mostSeriousFirst(all), ({ ongoing }) => (ongoing ? "now" : "past"));
-  const timeline = [...overlaps.slice(0, MAX_OVERLAPS), ...now, ...past]
+  const timeline = [...overlaps.slice(0, MAX_OVERLAPS).map(told), ...now, ...past]
     .slice(0, MAX_PERIODS)
     .sort((a, b) => a.atSeconds - b.atSeconds);
   return {
@@ -74,52 +90,49 @@ export function timelineOf(
   };
 }
 
-function worthTelling(periods: readonly Found[], input: TimelineInput): Found[] {
+function totalOf(costs: readonly Cost[]): Missed {
+  const of = (field: keyof Missed): number => sum(costs.map((cost) => cost[field] ?? 0));
+  return {
+    missedIterations: of("missedIterations"),
+    missedVuSeconds: of("missedVuSeconds"),
+    withoutVu: of("withoutVu"),
+  };
+}
+
+function worthTelling(periods: Found[], missedIn: (...periods: Found[]) => Missed, input: TimelineInput): Found[] {
+  const { missedIterations, missedVuSeconds } = missedIn(...periods);
   const isLossTold =
-    isTooMuch(sum(periods.map((one) => one.missedIterations ?? 0)), input.iterations.scheduled, MIN_MISSED_FRACTION) ||
-    isTooMuch(
-      sum(periods.map((one) => one.missedVuMs ?? 0)) / 1000,
-      sum(input.vuLedger?.plannedMs ?? []) / 1000,
-      MIN_MISSED_FRACTION,
-    );
+    isTooMuch(missedIterations, input.iterations.scheduled, MIN_MISSED_FRACTION) ||
+    isTooMuch(missedVuSeconds, sum(input.vuLedger?.plannedMs ?? []) / 1000, MIN_MISSED_FRACTION);
   return periods.filter(
     (one) =>
-      (isEvident(one) && lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0)) ||
+      ((one.kind !== "overloaded" || one.isEvident) && lengthOf(one) >= (MIN_HARMLESS_MS[one.kind] ?? 0)) ||
       (one.kind === "renewal" && (one.count !== undefined || one.wait)) ||
-      (isLossTold && (one.missedIterations || one.missedVuMs)),
+      (isLossTold && Object.values(missedIn(one)).some(Boolean)),
   );
 }
 
 /** Returns the part of that time's load which the period has missed, or else the part that its agents had. */
-function shareOf(one: Found, input: TimelineInput): number {
+function shareOf(one: Found, { missedIterations }: Missed, input: TimelineInput): number {
+  if ("share" in one) return one.share;
   const planned = arrivalsIn(one, input);
-  return planned > 0 && input.isFinal ? Math.min(1, (one.missedIterations ?? 0) / planned) : fractionOf(one, input);
+  return planned > 0 && input.isFinal ? Math.min(1, missedIterations / planned) : fractionOf(one, input);
 }
 
-function periodOf(one: Found, input: TimelineInput): Period {
-  const { kind, fromMs, names = [], count, detail, otherDetails, slowMs, usualMs, isTotal, isOutage, isOngoing } = one;
-  const { owner, sameTarget, took, causedBy } = one;
+function periodOf(one: Found, missed: Missed, causedBy: string | undefined, input: TimelineInput): Period {
   const seconds = (ms: number): number => Math.round(ms / 100) / 10;
+  const names = "names" in one ? (one.names ?? []) : [];
+  const facts = Object.entries(one).filter(([field, value]) => TOLD_FACTS.has(field) && value !== false);
   return {
-    kind,
-    side: SIDES[kind],
-    atSeconds: seconds(fromMs),
+    kind: one.kind,
+    side: SIDES[one.kind],
+    atSeconds: seconds(one.fromMs),
     seconds: seconds(lengthOf(one)),
     ...(names.length > 0 && { names: names.slice(0, MAX_NAMES) }),
-    ...(count !== undefined && { count }),
-    ...(detail !== undefined && { detail }),
-    ...(otherDetails !== undefined && { otherDetails }),
-    ...(owner !== undefined && { owner }),
-    ...(sameTarget && { sameTarget }),
-    ...(took !== undefined && { took }),
+    ...Object.fromEntries(facts),
     ...(causedBy !== undefined && { causedBy }),
-    share: Math.round(1000 * (one.share ?? shareOf(one, input))) / 1000,
-    ...(isTotal && { total: true }),
-    ...(isOutage && { outage: true }),
-    ...(isOngoing && { ongoing: true }),
-    ...(slowMs !== undefined && { slowMs, usualMs: usualMs! }),
-    ...nonZero({ missedIterations: one.missedIterations ?? 0, missedVuSeconds: (one.missedVuMs ?? 0) / 1000 }),
-    ...nonZero({ withoutVu: one.withoutVu ?? 0 }),
+    share: Math.round(1000 * shareOf(one, missed, input)) / 1000,
+    ...nonZero(missed),
   };
 }
 

@@ -13,6 +13,7 @@ import {
   union,
   withBoundedSamples,
 } from "../../metrics/series/merge.ts";
+import { TROUBLE } from "../../metrics/series/per-second.ts";
 import { MAX_SAMPLES, MAX_SERIES, type Series, type SeriesKey, type Tag } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 import { parseKey, spellKey, type TypedKey } from "./series-key.ts";
@@ -90,7 +91,7 @@ export class SeriesReader {
   #failures = 0;
   #mayOverflow = false;
 
-  /** `member` is the agent that the sampled traces are attributed to. */
+  /** `member` is the agent that the sampled traces and the times of trouble are attributed to. */
   constructor(member = "") {
     this.#member = member;
   }
@@ -210,7 +211,7 @@ export class SeriesReader {
   }
 
   #entryOf(text: string): Entry {
-    const { type, metric, tags } = parseKey(text);
+    const { type, metric, tags } = withAgent(parseKey(text), this.#member);
     const shared = tags.map((tag) => {
       const latest = this.#latestTags.get(tag.name);
       if (latest?.value === tag.value && latest.isReserved === tag.isReserved) return latest;
@@ -234,6 +235,12 @@ export class SeriesReader {
       value = { ...value, requests: value.requests.map((request) => ({ ...request, member: this.#member })) };
     return (entry.series = { metric, tags, value });
   };
+}
+
+/** A thread does not know its agent, which these series must still name after a merge. */
+function withAgent(key: TypedKey, value: string): TypedKey {
+  const lacksAgent = key.metric.startsWith(TROUBLE.span) && key.tags[0]?.name !== "agent";
+  return lacksAgent ? { ...key, tags: [{ name: "agent", value, isReserved: false }, ...key.tags] } : key;
 }
 
 /** A series may have been summed into its row before the row itself was evicted. */

@@ -34,6 +34,7 @@ export interface Watch {
   /** The start of the run on the callers' clock. It is NaN outside a run's load, as in the setup. */
   startMs: number;
   lookedMs: number;
+  lookedBeforeMs: number;
   /** The end of the thread's latest pause. */
   awakeMs: number;
 }

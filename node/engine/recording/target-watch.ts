@@ -1,15 +1,16 @@
 // Watches how the target treats the requests of one load thread or child process, for the timeline of the run. It passes
-// each request on to the records of silences, of failures and of slow answers.
+// each request on to the records of silences, of failures, of durations and of troubles.
 
 import { Bag, type Bagged } from "../../common/bag.ts";
 import { NO_RESPONSE } from "../../metrics/results.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { ANSWERS, MIN_SILENCE_MS } from "../../metrics/series/silences.ts";
+import { AnswerTimes } from "./answer-times.ts";
 import { FailureTimes } from "./failure-times.ts";
 import { HangingRequests } from "./hanging.ts";
 import type { Recorder } from "./recorder.ts";
 import { MAX_LOOK_GAP_MS, Subject, type Watch } from "./silences.ts";
-import { SlowAnswers } from "./slow-answers.ts";
+import { Troubles } from "./troubles.ts";
 
 /** Further endpoints are watched as one, because each adds series to every report. */
 const MAX_ENDPOINTS = 100;
@@ -40,7 +41,10 @@ export class WatchedEndpoint {
   readonly #target: Subject;
   readonly #failures: FailureTimes;
   /** Each scenario has its own, because two of them may ask one endpoint for different work. */
-  readonly #slow: (SlowAnswers | undefined)[] = [];
+  readonly #times: AnswerTimes[] = [];
+  readonly #troubles: Troubles;
+  /** A request that is still in flight after this long suffers then, and not at its end. A child process's never do. */
+  #suffersAfterMs = MIN_FIRST_WAIT_MS;
   #hanging: HangingRequests | null = null;
   #answers = 0;
   /** The number of answers when a late one last ended a silence. */
@@ -60,20 +64,24 @@ export class WatchedEndpoint {
   /** When a child process last had a transfer under way. */
   #movedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(watch: Watch, name: string, target: Subject, failures: FailureTimes) {
+  constructor(watch: Watch, name: string, target: Subject, failures: FailureTimes, troubles: Troubles) {
     this.#watch = watch;
     this.#name = name;
     this.#own = new Subject(watch, [{ name: "endpoint", value: name, isReserved: true }]);
     this.#target = target;
     this.#failures = failures;
+    this.#troubles = troubles;
   }
 
   /** Notes a request that has had no sign of the target since `sinceMs`. */
   waits(sinceMs: number, nowMs: number): void {
+    const { series, startMs, awakeMs, lookedBeforeMs } = this.#watch;
+    const dueMs = Math.max(sinceMs, awakeMs) + this.#suffersAfterMs;
+    if (lookedBeforeMs < dueMs && dueMs <= nowMs) this.#suffered(sinceMs, nowMs);
+    else if (dueMs <= nowMs && this.#target.answeredMs <= sinceMs + BATCH_MS) this.#troubles.waits(nowMs - startMs);
     if (nowMs - sinceMs < this.#overdueMs() || !this.#isLatest(sinceMs)) return;
     this.#noteUnanswered(sinceMs, nowMs);
     this.#own.count(++this.#waiting + this.#unanswered);
-    const { series, awakeMs } = this.#watch;
     (this.#hanging ??= new HangingRequests(series, this.#name)).add(nowMs - Math.max(sinceMs, awakeMs));
   }
 
@@ -87,6 +95,7 @@ export class WatchedEndpoint {
   /** Takes a request of a child process. `kind` is that of its failure, as in a failure's series. */
   finished(tookMs: number, nowMs: number, status: number, kind: string | null): void {
     const sentMs = nowMs - tookMs;
+    this.#suffersAfterMs = Number.POSITIVE_INFINITY;
     if (kind !== null) {
       const error = status > 0 || kind === "status" || kind === "check" ? null : kind;
       return this.failed(status >= 400 ? status : kind === "status" ? "other" : kind, error, sentMs, sentMs, nowMs);
@@ -116,12 +125,18 @@ export class WatchedEndpoint {
   /** `waitedMs` is null if the request was owed nothing more at its end, as a stream is. */
   succeeded(waitedMs: number | null, sentMs: number, nowMs: number, scenario = 0): void {
     const { series, startMs, awakeMs, lookedMs } = this.#watch;
+    // It is not known when a long transfer stood still, nor how much of a wait was the thread's own pause.
+    const isTimed = waitedMs !== null && nowMs - waitedMs < sentMs + MIN_SILENCE_MS && nowMs - waitedMs >= awakeMs;
+    if (isTimed && nowMs - lookedMs <= MAX_LOOK_GAP_MS) {
+      const times = (this.#times[scenario] ??= new AnswerTimes(series, this.#name, scenario));
+      if (waitedMs < times.slowFromMs) this.#troubles.answered();
+      else if (waitedMs < this.#suffersAfterMs) this.#suffered(nowMs - waitedMs, nowMs);
+      times.add(nowMs - waitedMs - startMs, waitedMs);
+    }
     if (waitedMs !== null) this.answered(nowMs - waitedMs, nowMs);
     if (Number.isNaN(startMs)) return;
     this.#own.failing.succeeded(sentMs, nowMs);
     this.#target.failing.succeeded(sentMs, nowMs);
-    if (waitedMs === null || nowMs - waitedMs < awakeMs || nowMs - lookedMs > MAX_LOOK_GAP_MS) return;
-    (this.#slow[scenario] ??= new SlowAnswers(series, this.#name)).add(nowMs - waitedMs - startMs, waitedMs);
   }
 
   /**
@@ -177,7 +192,13 @@ export class WatchedEndpoint {
     return this.#own.unanswered(sinceMs, nowMs);
   }
 
+  #suffered(sinceMs: number, nowMs: number): void {
+    const { startMs } = this.#watch;
+    this.#troubles.suffered(this.#name, Math.max(sinceMs, this.#target.answeredMs) - startMs, nowMs - startMs);
+  }
+
   #endedUnanswered(sinceMs: number, nowMs: number): void {
+    if (nowMs - sinceMs < this.#suffersAfterMs) this.#suffered(sinceMs, nowMs);
     if (!this.#isLatest(sinceMs)) return;
     this.#noteUnanswered(sinceMs, nowMs);
     this.#own.count(++this.#unanswered);
@@ -200,6 +221,9 @@ export class WatchedEndpoint {
 
   #recordUsual(): void {
     const { series } = this.#watch;
+    this.#times.forEach((times) => times.flush());
+    if (this.#times.length > 0 && Number.isFinite(this.#suffersAfterMs))
+      this.#suffersAfterMs = this.#times.reduce((most, times) => Math.max(most, times.slowFromMs), MIN_SILENCE_MS);
     if (this.#recordedAnswers !== null && this.#answers > this.#recordedAnswers) {
       series.add(this.#own.slotOf(ANSWERS.count, "counter"), this.#answers - this.#recordedAnswers);
       this.#recordedAnswers = this.#answers;
@@ -217,6 +241,7 @@ export class TargetWatch {
   readonly #watch: Watch;
   readonly #target: Subject;
   readonly #failures: FailureTimes;
+  readonly #troubles: Troubles;
   readonly #endpoints = new Map<string, WatchedEndpoint>();
 
   static of(series: Recorder): TargetWatch {
@@ -224,16 +249,24 @@ export class TargetWatch {
   }
 
   private constructor(series: Recorder) {
-    this.#watch = { series, startMs: Number.NaN, lookedMs: Number.NaN, awakeMs: Number.NEGATIVE_INFINITY };
+    this.#watch = { series, startMs: NaN, lookedMs: NaN, lookedBeforeMs: NaN, awakeMs: -Infinity };
     this.#target = new Subject(this.#watch, []);
     this.#failures = new FailureTimes(series);
+    this.#troubles = new Troubles(series);
   }
 
   endpoint(name: string): WatchedEndpoint {
     const key = this.#endpoints.has(name) || this.#endpoints.size < MAX_ENDPOINTS ? name : OTHER;
     return this.#endpoints.getOrInsertComputed(
       key,
-      () => new WatchedEndpoint(this.#watch, this.#watch.series.credentials.maskTag(key), this.#target, this.#failures),
+      () =>
+        new WatchedEndpoint(
+          this.#watch,
+          this.#watch.series.credentials.maskTag(key),
+          this.#target,
+          this.#failures,
+          this.#troubles,
+        ),
     );
   }
 
@@ -243,6 +276,7 @@ export class TargetWatch {
     if (nowMs - watch.lookedMs < LOOK_MS) return;
     const wasPaused = nowMs - watch.lookedMs > MAX_LOOK_GAP_MS;
     watch.startMs = nowMs - runMs;
+    watch.lookedBeforeMs = watch.lookedMs;
     // The answers that came during a pause may still be unread, so this look must not lengthen a silence.
     if (wasPaused) watch.awakeMs = nowMs;
     else watch.lookedMs = nowMs;

@@ -13,8 +13,10 @@ const named = (name: string): string => `${INTERNAL_PREFIX}per_second.${name}`;
 export const PER_SECOND = {
   /** Failed requests, by their cause. */
   failed: named("failed"),
-  /** Answers that took far longer than usual, by their endpoint and by the time at which they were asked for. */
-  slow: named("slow"),
+  /** Successful requests, by `rowOf` their duration and by the time at which they were sent. */
+  answered: named("answered"),
+  /** Requests that got no response, or a far later one than is usual in their thread. */
+  suffered: named("suffered"),
   /** Dropped iterations, by their reason and by the time at which they were due. */
   dropped: named("dropped"),
   /** Signs of a generator that has begun to fall behind, which alone cost nothing. */
@@ -31,9 +33,11 @@ export const PER_SECOND = {
 
 /** This gauge spans the times at which the endpoint or agent `name` had the events of the tags `of` and `key`. */
 export const WHERE = named("where");
-/** These trends have the tag `endpoint`: how long its slow answers took, and how long the others did on average. */
-export const SLOW_TIMES = named("slow_times");
-export const USUAL_TIMES = named("usual_times");
+/**
+ * These describe a time in which many requests of the agent `agent` suffered: a gauge of its span, and counters of those
+ * requests and the prompt ones. It began in the second `second`, and `endpoint` is that of one request.
+ */
+export const TROUBLE = { span: named("trouble"), suffered: named("trouble.suffered"), prompt: named("trouble.prompt") };
 
 /** A report sends a trend whole whenever it has changed, so each holds only this many slots. */
 const SLOTS_PER_PAGE = 600;

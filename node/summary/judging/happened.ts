@@ -21,6 +21,8 @@ const WHY: Readonly<Record<Period["kind"], string>> = {
   no_answer: "requests waited for the target (check its logs)",
   errors: "requests waited for the target (check its logs)",
   slow: "requests waited for the target (check its logs)",
+  slowing: "requests waited for the target (check its logs)",
+  unreachable: "agents had trouble reaching the target (check their network)",
   agent_lost: "agents crashed or lost contact with the swarm (see the agents' logs)",
   no_quorum: "agents had no quorum, as they could not reach a majority of the swarm (see their logs)",
   overloaded: "agents were short of CPU or paused (give them more CPU)",
@@ -37,7 +39,8 @@ export const missedIn = ({ missedIterations = 0, withoutVu = 0 }: Period): numbe
 /** Returns true if agents gave up load while requests waited for the target. More of them would only leave more waiting. */
 export function isHeldUpByTarget(summary: Summary): boolean {
   const hasGivenUp = errorCount(summary, "generator") > 0;
-  const isWait = ({ kind, detail }: Period): boolean => kind === "no_answer" || kind === "slow" || detail === "timeout";
+  const isWait = ({ kind, detail }: Period): boolean =>
+    ["no_answer", "slow", "slowing"].includes(kind) || detail === "timeout";
   return periodsOf(summary).some((one) => one.side === "target" && (missedIn(one) > 0 || (hasGivenUp && isWait(one))));
 }
 

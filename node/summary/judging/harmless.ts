@@ -39,7 +39,7 @@ const CAUSES: readonly HarmlessRule[] = [
     weight: "cause of failure",
     find: failedRequests,
     about: ["failures"],
-    toldBy: ["errors", "no_answer"],
+    toldBy: ["errors", "no_answer", "unreachable"],
   },
   {
     topic: "calls failed",

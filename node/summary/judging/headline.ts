@@ -16,9 +16,10 @@ const MAX_DOUBTS = 2;
 
 /** Says for each subject whether a period can have caused it. */
 const CAN_CAUSE: Readonly<Record<Subject, (period: Period) => boolean>> = {
-  failures: ({ kind }) => ["errors", "no_answer", "renewal"].includes(kind),
-  checks: ({ kind }) => ["errors", "no_answer", "renewal"].includes(kind),
-  times: ({ kind, detail }) => ["slow", "no_answer", "overloaded", "overlap"].includes(kind) || detail === "timeout",
+  failures: ({ kind }) => ["errors", "no_answer", "unreachable", "renewal"].includes(kind),
+  checks: ({ kind }) => ["errors", "no_answer", "unreachable", "renewal"].includes(kind),
+  times: ({ kind, detail }) =>
+    ["slow", "slowing", "no_answer", "unreachable", "overloaded", "overlap"].includes(kind) || detail === "timeout",
   load: (period) => period.side !== "target" || hasCost(period) || period.withoutVu! > 0,
   unknown: () => true,
 };

@@ -45,7 +45,7 @@ function textOf(period: Period, summary: Summary, headline: string): string {
   // The label of an overlap would not say which run it was with.
   if (period.kind === "overlap" || !headline.includes(brief)) return text;
   const [from, to] = [period.atSeconds, period.atSeconds + period.seconds].map((at) => duration(1000 * Math.round(at)));
-  return `${periodLabel(period)} from ${from} to ${to}${text.slice(brief.length)}`;
+  return `${periodLabel(period, summary)} from ${from} to ${to}${text.slice(brief.length)}`;
 }
 
 export function lesserPeriodsText(count: number): string {

@@ -96,14 +96,14 @@ function memberMarks(summary: Summary): Mark[] {
 
 /** Each period is shaded and labelled at its start. Those of one kind share an entry in the legend, which names their side. */
 function periodBands(summary: Summary): (Band & Mark)[] {
-  const nameOf = (period: Period): string => `${SIDES[period.side].name}: ${periodLabel(period)}`;
+  const nameOf = (period: Period): string => `${SIDES[period.side].name}: ${periodLabel(period, summary)}`;
   return [...Map.groupBy(periodsOf(summary), nameOf)].flatMap(([name, periods]) => {
     const starts = periods.map(({ atSeconds }) => clock(Math.round(atSeconds)));
     return periods.map((period) => ({
       atS: period.atSeconds,
       fromS: period.atSeconds,
       toS: period.atSeconds + period.seconds,
-      label: periodLabel(period),
+      label: periodLabel(period, summary),
       text: `${name} from ${firstNames(starts, MAX_LISTED)}`,
       colour: SIDES[period.side].colour,
     }));

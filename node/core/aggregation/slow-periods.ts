@@ -1,0 +1,50 @@
+// Makes periods of the times in which endpoints were slow, or slowed down steadily (slowness.ts).
+
+import { ANSWER_TIMES, stretchesOf } from "../../metrics/series/answer-times.ts";
+import { PER_SECOND } from "../../metrics/series/per-second.ts";
+import { OTHER } from "../../metrics/series/series.ts";
+import type { Found, Span, TimelineInput } from "./found-period.ts";
+import { concurrent, countIn, countsByKey, endpointCountOf, isOngoing, spanOf } from "./found-period.ts";
+import { compareText, tagOf } from "./series-table.ts";
+import { slownessOf } from "./slowness.ts";
+import { sum } from "./sums.ts";
+
+export function slowPeriodsOf(input: TimelineInput): Found<"slow" | "slowing">[] {
+  const { merged, elapsedMs, isFinal } = input;
+  const around = {
+    rows: countsByKey(input, PER_SECOND.answered),
+    knownUntilMs: elapsedMs,
+    loadIn: (span: Span) => loadIn(span, input),
+  };
+  const hasNames = endpointCountOf(input) > 1;
+  const byEndpoint = [...merged.readings.tableOf(ANSWER_TIMES).by("endpoint")].sort(([a], [b]) => compareText(a, b));
+  // Each scenario is judged by itself, because two of them may ask one endpoint for different work.
+  const all = byEndpoint.flatMap(([endpoint, series]) =>
+    [...Map.groupBy(series, (one) => tagOf(one, "scenario")).values()]
+      .flatMap((own) => slownessOf(stretchesOf(own), around))
+      .map((one) => ({ ...one, names: hasNames && endpoint !== OTHER ? [endpoint] : [] })),
+  );
+  // The endpoints that were slow at the same time make one period, with the durations of the one with the most requests.
+  return concurrent(all, (a, b) => a.kind === b.kind).map((group) => {
+    const [main, span, count] = [group[0], spanOf(group), sum(group.map((one) => one.count))];
+    return {
+      ...main,
+      ...span,
+      count,
+      share: Math.min(1, count / sum([...around.rows.values()].map((row) => countIn(row, span)))),
+      names: [...new Set(group.flatMap(({ names }) => names))],
+      slowMs: Number(main.slowMs.toPrecision(2)),
+      usualMs: Number(main.usualMs.toPrecision(2)),
+      ongoing: isOngoing(span.untilMs + (isFinal ? 0 : main.slowMs), input),
+    };
+  });
+}
+
+/** VUs start fewer iterations as their target slows down, so only arrivals are measured by their number. */
+function loadIn({ fromMs, untilMs }: Span, { plan, merged, widthMs }: TimelineInput): number[] {
+  const hasArrivals = plan.scenarios.some(({ executor }) => "curve" in executor);
+  const own = merged.intervals.filter(({ index }) => (index + 1) * widthMs > fromMs && index * widthMs < untilMs);
+  const loads = [own.map(({ vuMs = 0 }) => vuMs), own.map((one) => (hasArrivals ? one.started + one.dropped : 0))];
+  // The median leaves out the intervals that the load covers only in part.
+  return loads.map((all) => all.sort((a, b) => a - b)[all.length >> 1] ?? 0);
+}

@@ -1,0 +1,172 @@
+// Finds in the distribution of one endpoint's durations over time when it was slow, and whether it slowed down steadily.
+
+import { CLASSES, medianClassOf, msOf, rowOf, slowFromMs, type Stretch } from "../../metrics/series/answer-times.ts";
+import { type Counts, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
+import { type Burst, burstsOf, MAX_GAP_MS } from "./bursts.ts";
+import { lengthOf, overlap, type Span } from "./found-period.ts";
+import { sum } from "./sums.ts";
+
+/** A shorter time of slow answers shows in the percentiles, unless it recurs this often with pauses of at most this. */
+export const MIN_SLOW_MS = 3000;
+const [MIN_SPELLS, MAX_PAUSE_MS] = [3, 30_000];
+/** A smaller share of slow answers is the tail of a healthy endpoint. */
+const MIN_SHARE = 0.2;
+/** A run is cut into up to this many windows, each of at least this many answers. The fastest says what is usual. */
+const [WINDOWS, MIN_ANSWERS] = [12, 10];
+/** A steady rise has this factor and this size and lasts this long. Its two largest steps make at most this part of it. */
+const [MIN_FACTOR, MIN_RISE_MS, MIN_RISING_MS, MAX_OF_TWO_STEPS] = [2, 50, 10_000, 0.7];
+/** A load that has grown by less than this factor has stayed the same. */
+const SAME_LOAD = 1.1;
+
+/** What all endpoints of a run share. */
+export interface Surroundings {
+  /** The counts of `PER_SECOND.answered`. */
+  readonly rows: ReadonlyMap<string, Counts>;
+  /** The results are complete until this time, but for the requests that were in flight then. */
+  readonly knownUntilMs: number;
+  /** Returns measures of the load that was asked for in a time, such as its VUs and its arrivals. */
+  loadIn(span: Span): readonly number[];
+}
+
+export interface Slowness extends Span {
+  readonly kind: "slow" | "slowing";
+  readonly count: number;
+  readonly slowMs: number;
+  readonly usualMs: number;
+  readonly spells?: number;
+}
+
+interface Window extends Span {
+  readonly counts: readonly number[];
+}
+
+export function slownessOf(stretches: readonly Stretch[], around: Surroundings): Slowness[] {
+  const windows = windowsOf(stretches, around.knownUntilMs);
+  if (windows.length === 0) return [];
+  const rises = riseIn(windows, around);
+  const usual = windows.reduce((a, b) => (medianClassOf(b.counts) < medianClassOf(a.counts) ? b : a));
+  const isTheRise = (one: Span): boolean =>
+    rises.some((rise) => overlap(one, rise) && one.untilMs >= rise.untilMs - 1000);
+  const median = medianClassOf(usual.counts);
+  const usualMs = meanMs(usual.counts.map((count, i) => (msOf(i) < slowFromMs(msOf(median)) ? count : 0)));
+  return [...rises, ...slowTimesOf(stretches, usualMs, around).filter((one) => !isTheRise(one))];
+}
+
+/** Returns the answers of each slot in the chosen classes. Those of a stretch are spread as all endpoints' were. */
+export function perSlot(
+  stretches: readonly Stretch[],
+  rows: Surroundings["rows"],
+  isChosen: (ms: number) => boolean,
+): number[] {
+  const slots = Array<number>(stretches.at(-1)?.end ?? 0).fill(0);
+  const classes = Array.from({ length: CLASSES }, (_, i) => i).filter((i) => isChosen(msOf(i)));
+  for (const [key, ofRow] of Map.groupBy(classes, rowOf))
+    for (const { first, end, counts } of stretches) {
+      const count = sum(ofRow.map((i) => counts[i]!));
+      if (count === 0) continue;
+      const weights = Array.from({ length: end - first }, (_, i) => rows.get(key)?.get(first + i) ?? 0);
+      const factor = count / Math.max(1, sum(weights));
+      weights.forEach((weight, i) => (slots[first + i]! += factor * weight));
+    }
+  return slots;
+}
+
+export const totalOf = (all: readonly Pick<Window, "counts">[]): number[] =>
+  Array.from({ length: CLASSES }, (_, i) => sum(all.map(({ counts }) => counts[i]!)));
+
+/** Returns the geometric mean, which a few very long answers hardly move. */
+const meanMs = (counts: readonly number[]): number => msOf(sum(counts.map((count, i) => count * i)) / sum(counts));
+
+function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[] {
+  const windows: Window[] = [];
+  const minSlots = ((stretches.at(-1)?.first ?? 0) - (stretches[0]?.first ?? 0)) / WINDOWS;
+  let [open, answers]: [Stretch[], number] = [[], 0];
+  for (const stretch of stretches) {
+    open.push(stretch);
+    answers += sum(stretch.counts);
+    const isLast = stretch === stretches.at(-1);
+    if (answers < MIN_ANSWERS || (stretch.end - open[0]!.first < minSlots && !isLast)) continue;
+    const untilMs = Math.min(knownUntilMs, startMsOf(stretch.end));
+    windows.push({ fromMs: startMsOf(open[0]!.first), untilMs, counts: totalOf(open) });
+    [open, answers] = [[], 0];
+  }
+  return windows;
+}
+
+/** Counts of a steady load differ by one. */
+const hasRisen = (from: readonly number[], to: readonly number[]): boolean =>
+  to.some((load, i) => load > SAME_LOAD * from[i]! + 1);
+
+/** More load may take longer on a healthy target, so a rise counts only from the time that had the load of its peak. */
+function riseIn(windows: readonly Window[], { loadIn }: Surroundings): Slowness[] {
+  const all = windows.map(({ counts }) => meanMs(counts));
+  const slowMs = Math.max(...all);
+  const peak = all.indexOf(slowMs);
+  if (slowMs < MIN_FACTOR * Math.min(...all)) return [];
+  const loads = windows.slice(0, peak + 1).map(loadIn);
+  const earliest = 1 + loads.findLastIndex((own, i) => loads.slice(i).some((later) => hasRisen(own, later)));
+  const lowMs = Math.min(...all.slice(earliest, peak + 1));
+  const first = all.findLastIndex((ms, i) => i <= peak && ms <= Math.min(1.1 * lowMs, lowMs + 0.05 * (slowMs - lowMs)));
+  const usualMs = all[first]!;
+  const steps = all.slice(first + 1, peak + 1).map((ms, i) => Math.abs(ms - all[first + i]!));
+  const isSteady = sum(steps.sort((a, b) => b - a).slice(0, 2)) <= MAX_OF_TWO_STEPS * (slowMs - usualMs);
+  // The period lasts while the durations stay near their peak.
+  const after = all.findIndex((ms, i) => i > peak && 2 * ms < slowMs + usualMs);
+  const own = windows.slice(first, after < 0 ? undefined : after);
+  const span = { fromMs: own[0]!.fromMs, untilMs: own.at(-1)!.untilMs };
+  const isLarge = slowMs >= Math.max(MIN_FACTOR * usualMs, usualMs + MIN_RISE_MS) && lengthOf(span) >= MIN_RISING_MS;
+  if (!isSteady || !isLarge || !differ(windows[first]!.counts, windows[peak]!.counts)) return [];
+  return [{ kind: "slowing", ...span, count: sum(totalOf(own)), slowMs, usualMs }];
+}
+
+/** Returns true if the mean classes lie six standard errors apart, which the extremes of a few windows do not by chance. */
+function differ(a: readonly number[], b: readonly number[]): boolean {
+  const meanOf = (counts: readonly number[]): number => 2 * Math.log2(meanMs(counts));
+  const errorOf = (counts: readonly number[], mean = meanOf(counts)): number =>
+    Math.sqrt(sum(counts.map((count, i) => count * (i - mean) ** 2))) / sum(counts);
+  return meanOf(b) - meanOf(a) >= 6 * Math.hypot(errorOf(a), errorOf(b));
+}
+
+function slowTimesOf(stretches: readonly Stretch[], usualMs: number, { rows, knownUntilMs }: Surroundings): Slowness[] {
+  const isSlow = (ms: number): boolean => ms >= slowFromMs(usualMs);
+  const slowIn = (some: readonly Stretch[]): number[] => totalOf(some).map((n, i) => (isSlow(msOf(i)) ? n : 0));
+  const ofRun = slowIn(stretches);
+  if (sum(ofRun) === 0) return [];
+  const [slow, prompt] = [perSlot(stretches, rows, isSlow), perSlot(stretches, rows, (ms) => !isSlow(ms))];
+  // VUs that meet a pause ask nothing more. Their few slow requests would be lost among the prompt ones just before.
+  const requests = slow.map((count, slot) => count + Math.min(prompt[slot]!, prompt[slot + 1] ?? Infinity));
+  // The latest seconds seem better than they were, because their slow answers have yet to come.
+  const unsure = slotAt(knownUntilMs - 2 * meanMs(ofRun));
+  const odds = sum(slow) / sum(prompt);
+  for (let slot = unsure; slot < slow.length; slot++)
+    if (slow[slot]! < odds * prompt[slot]!) slow[slot] = prompt[slot] = requests[slot] = 0;
+  // VUs that wait for slow answers ask again only after those, so their requests come in waves.
+  const gapMs = MAX_GAP_MS + meanMs(ofRun);
+  const bursts = burstsOf(new Map(slow.entries()), requests, { gapMs, minShare: MIN_SHARE });
+  const ofBursts = (counts: readonly number[], some: readonly Span[]): number =>
+    sum(some.map(({ fromMs, untilMs }) => sum(counts.slice(slotAt(fromMs), slotAt(untilMs - 1) + 1))));
+  const otherOdds = (sum(slow) - ofBursts(slow, bursts)) / Math.max(1, sum(prompt) - ofBursts(prompt, bursts));
+  return spellsOf(bursts).flatMap((spells): Slowness[] => {
+    const span = { fromMs: spells[0]!.fromMs, untilMs: spells.at(-1)!.untilMs };
+    const count = ofBursts(slow, spells);
+    if (count < 2 * otherOdds * ofBursts(prompt, spells)) return [];
+    const own = stretches.filter(({ first, end }) =>
+      overlap({ fromMs: startMsOf(first), untilMs: startMsOf(end) }, span),
+    );
+    const size = { count: Math.round(count), slowMs: meanMs(slowIn(own)), usualMs };
+    return [{ kind: "slow", ...span, ...size, ...(spells.length > 1 && { spells: spells.length }) }];
+  });
+}
+
+/** Returns each long burst by itself, and the short ones that recur in groups. */
+function spellsOf(bursts: readonly Burst[]): Burst[][] {
+  const isShort = (one: Burst): boolean => lengthOf(one) < MIN_SLOW_MS;
+  const groups: Burst[][] = [];
+  for (const [i, one] of bursts.entries()) {
+    const before = bursts[i - 1];
+    if (before && isShort(before) && isShort(one) && one.fromMs - before.untilMs <= MAX_PAUSE_MS)
+      groups.at(-1)!.push(one);
+    else groups.push([one]);
+  }
+  return groups.filter((group) => group.length >= MIN_SPELLS || !isShort(group[0]!));
+}
