@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verdictOf } from "../../node/summary/judging/verdict.ts";
 import { periodBrief } from "../../node/summary/periods.ts";
+import { periodBrief } from "../../node/summary/periods.ts";
+import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
@@ -64,7 +66,28 @@ test("the names in a period stay text", () => {
   for (const report of [text, md, page]) assert.doesNotMatch(report, /\x1b|\x07|\u202e/);
   assert.doesNotMatch(page, /<img|<b>/);
   assert.match(md, /^## .* ``threshold .* the target failed .*<img src=x>\|`@all.*``$/m);
-  assert.match(md, /^\| target \| `<b>.*` \|$/m);
+  assert.match(md, /^\| target \| ``<b>.*`` \|$/m);
+});
+
+test("a period names its endpoint or its agents in the list, in the first line and in the charts", () => {
+  const at = { atSeconds: 5, seconds: 8 };
+  const ofAgent = { ...at, side: "generator", names: ["b"], count: 1 };
+  const ofEndpoint = { ...at, side: "target", names: ["pay"], count: 90, slowMs: 900, usualMs: 20 };
+  for (const [period, label, brief] of [
+    [{ ...ofAgent, kind: "agent_lost" }, "agent b lost", "agent b was lost"],
+    [{ ...ofAgent, kind: "unreachable" }, "unreachable from agent b", "agent b had trouble reaching the target"],
+    [{ ...ofAgent, kind: "overloaded" }, "overloaded on agent b", "the generator was overloaded on agent b"],
+    [{ ...ofEndpoint, kind: "no_answer" }, "no answer on pay", "the target did not answer pay"],
+    [{ ...ofEndpoint, kind: "slowing" }, "slowing on pay", "the target slowed down steadily on pay"],
+  ]) {
+    const summary = troubled({ timeline: [period] });
+    assert.ok(periodBrief(period, summary).startsWith(brief), periodBrief(period, summary));
+    assert.match(
+      selectHappenings(summary, periodBrief(period, summary)).shown[0].text,
+      new RegExp(`^${label} from 5s`),
+    );
+    assert.equal(timelineOf(summary)[0].marks.find(({ atS }) => atS === 5).label, label);
+  }
 });
 
 test("the charts shade each period in its side's colour, and name the side in the legend", () => {
@@ -73,13 +96,13 @@ test("the charts shade each period in its side's colour, and name the side in th
   assert.deepEqual(
     bands.map(({ fromS, toS, colour, text }) => [fromS, toS, colour, text]),
     [
-      [5, 9, "purple", "target: status 503 from 0:05"],
+      [5, 9, "purple", "target: status 503 on pay from 0:05"],
       [35, 50, "purple", "target: no answer from 0:35"],
       [60, 63, "amber", "generator: no quorum from 1:00"],
       [90, 92, "blue", "test: no free VU from 1:30"],
     ],
   );
-  for (const label of ["status 503", "no answer", "no quorum", "no free VU"])
+  for (const label of ["status 503 on pay", "no answer", "no quorum", "no free VU"])
     assert.ok(marks.some((mark) => mark.label === label));
 });
 

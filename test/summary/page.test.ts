@@ -195,7 +195,7 @@ test("every chart has a legend for its bands and marks, and a lost agent is mark
   assert.equal(charts.length, 4);
   for (const chart of charts)
     assert.deepEqual(chart.split("key events")[1].match(/(?<=<\/span>)[^<]+/g), [
-      "generator: agent lost from 0:05",
+      "generator: agent a lost from 0:05",
       "1 agent joined at 0:08, 2 agents joined at 0:09",
       "the warm-up, which the results leave out",
     ]);

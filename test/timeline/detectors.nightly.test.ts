@@ -14,22 +14,30 @@ const REMOVALS = {
   silences: [TARGET, "= silencesOf(input)", "= []", /"freezes" .* is not named|is no outage/],
   errors: [TARGET, "= errorPeriodsOf(input)", "= []", /"(502|429|dies)" .* is not named/],
   "slow endpoints": [TARGET, "= slowPeriodsOf(input)", "= []", /"slow" .* is not named/],
+  "steady rises": ["aggregation/slowness.ts", "= riseIn(windows, around)", "= []", /"slowing" .* is not named/],
+  "the rule for ramps": ["aggregation/slowness.ts", "hasRisen(own, later)", "false", /slowing .* not planted/],
+  "agents that cannot reach the target": [
+    "aggregation/unreachable-periods.ts",
+    "= troublesOf(input)",
+    "= []",
+    /blames the target/,
+  ],
   "lost agents": [GENERATOR, "= lostAgentsOf(input)", "= []", /"killed" .* is not named/],
   "a missing quorum": [GENERATOR, "...withoutQuorum(input, lost)", "", /"cut off" .* is not named/],
-  overloads: [GENERATOR, "    ...overloaded,\n", "", /"(paused|short of CPU)" .* is not named/],
+  overloads: [GENERATOR, "shortages: [...ofCpu.own, ", "shortages: [", /"(paused|short of CPU)" .* is not named/],
   "a lack of VUs": [
     GENERATOR,
     'OF_VUS = ["max_vus", "vus_elsewhere"]',
     'OF_VUS = ["none"]',
     /"lacks VUs" .* is not named/,
   ],
-  "the division of lost load": ["aggregation/timeline.ts", "addLostLoad([", "void ([", /cannot explain/],
+  "the division of lost load": ["aggregation/timeline.ts", "...lostLoadOf(others, costs, input)", "", /cannot explain/],
   "the signs of a transfer": ["../engine/session/wait.ts", "progress !== this.#progress", "false", /was not planted/],
   "the rule for slow tails": ["aggregation/silences.ts", "this.#isOfTail(period)", "false", /no_answer .* not planted/],
   "the rule for a backlog": [TARGET, "!isBacklog(one, silences)", "true", /slow .* not planted/],
   "the rule for drops that follow from a cause": [
     GENERATOR,
-    "if (cause === undefined) break;",
+    "if (period === undefined) break;",
     "break;",
     /not planted/,
   ],
@@ -39,6 +47,8 @@ for (const [name, [file, from, to, fault]] of Object.entries(REMOVALS))
   it(`a seed fails without ${name}`, () => {
     const [hook, script] = ["../support/mutate.ts", "first-fault.ts"].map((path) => join(import.meta.dirname, path));
     const env = { ...process.env, MUTATIONS: JSON.stringify([[file, from, to]]) };
-    const { stdout, stderr } = spawnSync(process.execPath, ["--import", hook, script, String(SEEDS)], { env });
+    const { stdout, stderr } = spawnSync(process.execPath, ["--import", hook, script, String(SEEDS), fault.source], {
+      env,
+    });
     assert.match(`${stdout}${stderr}`, fault);
   });

@@ -21,11 +21,11 @@ const EVALUATION = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 
 
 /**
  * Returns the summaries of all agents that are left. It sets `name` on each cause that hits an agent. If the run has a
- * `log`, the target adds each request to it, and its `answerOf` replaces the usual one.
+ * `log`, the target adds each request to it.
  */
 export function simulate(run, seconds = SECONDS) {
   const random = new Random(run.seed);
-  const answer = (path, nowS, scenario) => (run.answerOf ?? answerOf)(run, path, nowS, random, scenario);
+  const answer = (path, nowS, scenario) => answerOf(run, path, nowS, random, scenario);
   const stage = { run, random, startMs: Infinity, answer };
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
   const world = new World(run.seed, { threading });

@@ -4,11 +4,11 @@
 // among twenty requests are chance. So the run is cut where the share of events changes by more than chance explains
 // (circular binary segmentation, Olshen et al. 2004), and the parts are compared with the quietest one.
 
-import { type Counts, startMsOf } from "../../metrics/series/per-second.ts";
+import { startMsOf } from "../../metrics/series/per-second.ts";
 import { sum } from "./sums.ts";
 
 /** Bursts with less time between them are one. */
-export const MAX_GAP_MS = 2000;
+const MAX_GAP_MS = 2000;
 
 /** A burst has at least this many events, and this share of the requests. Less shows only in the list of failures. */
 const MIN_EVENTS = 5;
@@ -18,7 +18,7 @@ const TIMES_THE_QUIETEST = 3;
 /** A cut needs this G-statistic, and more in a long run, which has more places to try. Chance reaches it in under 1 of 1,000 runs. */
 const MIN_EVIDENCE = 16;
 
-interface Tally {
+export interface Tally {
   readonly events: number;
   readonly requests: number;
 }
@@ -34,16 +34,12 @@ interface Part {
   readonly until: number;
 }
 
-/**
- * `requests` has the number of requests in each slot, the events included. Bursts less than `gapMs` apart are one. With
- * `isNeverUsual`, the quietest part can be a burst too.
- */
+/** The arrays count by slot, and `requests` includes the events. With `isNeverUsual`, the quietest part can be a burst too. */
 export function burstsOf(
-  counts: Counts,
+  events: readonly number[],
   requests: readonly number[],
-  { gapMs = MAX_GAP_MS, minShare = MIN_SHARE, isNeverUsual = false } = {},
+  { minShare = MIN_SHARE, isNeverUsual = false } = {},
 ): Burst[] {
-  const events = Array.from(requests, (_, slot) => counts.get(slot) ?? 0);
   if (sum(events) < MIN_EVENTS) return [];
   const totals = new Totals(events, requests);
   const parts = segmented(totals, requests.length);
@@ -58,7 +54,7 @@ export function burstsOf(
     const own = events.slice(from, until);
     const [first, last] = [from + own.findIndex(Boolean), from + own.findLastIndex(Boolean)];
     const before = joined.at(-1);
-    if (before !== undefined && startMsOf(first) - startMsOf(before.last + 1) < gapMs) before.last = last;
+    if (before !== undefined && startMsOf(first) - startMsOf(before.last + 1) < MAX_GAP_MS) before.last = last;
     else joined.push({ first, last });
   }
   return joined.map(({ first, last }) => burstOf(first, last, totals)).filter((one) => one.events >= MIN_EVENTS);
@@ -67,7 +63,8 @@ export function burstsOf(
 /** Returns true if chance cannot explain the events of `own`, which may lie anywhere among the requests of `others`. */
 export function isUnusual(own: Tally, others: Tally): boolean {
   const needed = MIN_EVIDENCE + 2 * Math.log(own.requests + others.requests);
-  return own.events >= MIN_EVENTS && evidenceOf(own, others) >= needed;
+  const isMore = own.events * others.requests > others.events * own.requests;
+  return own.events >= MIN_EVENTS && isMore && evidenceOf(own, others) >= needed;
 }
 
 /** Sums the events and the requests of any part in constant time. */

@@ -59,9 +59,10 @@ export function errorPeriodsOf(input: TimelineInput): Errors[] {
 
 function burstsOfCause(cause: string, counts: Counts, successes: readonly number[], input: TimelineInput): Errors[] {
   // The failures of other causes are left out, or a steady cause would seem to come in bursts around theirs.
-  const requests = successes.map((count, slot) => count + (counts.get(slot) ?? 0));
+  const events = successes.map((_, slot) => counts.get(slot) ?? 0);
+  const requests = successes.map((count, slot) => count + events[slot]!);
   // Timeouts hold VUs and connections, so they can cost load, and are a period even if the run has them throughout.
-  return burstsOf(counts, requests, { isNeverUsual: cause === "timeout" }).map((burst) => ({
+  return burstsOf(events, requests, { isNeverUsual: cause === "timeout" }).map((burst) => ({
     kind: "errors",
     fromMs: burst.fromMs,
     untilMs: burst.untilMs,

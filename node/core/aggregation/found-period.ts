@@ -118,6 +118,9 @@ export const slotsOf = ({ fromMs, untilMs }: Span): number[] =>
 export const countIn = (counts: Counts | undefined, span: Span): number =>
   sum(slotsOf(span).map((slot) => counts?.get(slot) ?? 0));
 
+export const sumIn = (perSlot: readonly number[], { fromMs, untilMs }: Span): number =>
+  sum(perSlot.slice(slotAt(fromMs), slotAt(untilMs - 1) + 1));
+
 /** Returns the endpoints or agents whose first and last events of this kind lie around some part of `span`. */
 export function namesAround(span: Span, { merged }: TimelineInput, metric: string, key = ""): string[] {
   const names = merged.readings

@@ -1,18 +1,18 @@
 // Makes periods of the times in which endpoints were slow, or slowed down steadily (slowness.ts).
 
 import { ANSWER_TIMES, stretchesOf } from "../../metrics/series/answer-times.ts";
-import { PER_SECOND } from "../../metrics/series/per-second.ts";
+import { PER_SECOND, perSlotOf } from "../../metrics/series/per-second.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
-import { concurrent, countIn, countsByKey, endpointCountOf, isOngoing, spanOf } from "./found-period.ts";
+import { concurrent, endpointCountOf, isOngoing, spanOf, sumIn } from "./found-period.ts";
 import { compareText, tagOf } from "./series-table.ts";
-import { slownessOf } from "./slowness.ts";
+import { slownessOf, type Surroundings } from "./slowness.ts";
 import { sum } from "./sums.ts";
 
 export function slowPeriodsOf(input: TimelineInput): Found<"slow" | "slowing">[] {
   const { merged, elapsedMs, isFinal } = input;
   const around = {
-    rows: countsByKey(input, PER_SECOND.answered),
+    rows: rowsOf(input),
     knownUntilMs: elapsedMs,
     loadIn: (span: Span) => loadIn(span, input),
   };
@@ -24,6 +24,7 @@ export function slowPeriodsOf(input: TimelineInput): Found<"slow" | "slowing">[]
       .flatMap((own) => slownessOf(stretchesOf(own), around))
       .map((one) => ({ ...one, names: hasNames && endpoint !== OTHER ? [endpoint] : [] })),
   );
+  let answers: number[] | undefined;
   // The endpoints that were slow at the same time make one period, with the durations of the one with the most requests.
   return concurrent(all, (a, b) => a.kind === b.kind).map((group) => {
     const [main, span, count] = [group[0], spanOf(group), sum(group.map((one) => one.count))];
@@ -31,13 +32,22 @@ export function slowPeriodsOf(input: TimelineInput): Found<"slow" | "slowing">[]
       ...main,
       ...span,
       count,
-      share: Math.min(1, count / sum([...around.rows.values()].map((row) => countIn(row, span)))),
+      share: Math.min(
+        1,
+        count / sumIn((answers ??= perSlotOf(merged.readings.tableOf(PER_SECOND.answered).all)), span),
+      ),
       names: [...new Set(group.flatMap(({ names }) => names))],
       slowMs: Number(main.slowMs.toPrecision(2)),
       usualMs: Number(main.usualMs.toPrecision(2)),
       ongoing: isOngoing(span.untilMs + (isFinal ? 0 : main.slowMs), input),
     };
   });
+}
+
+/** A row is read only once it is needed, which in a healthy run is never. */
+export function rowsOf({ merged }: TimelineInput): Surroundings["rows"] {
+  const [table, rows] = [merged.readings.tableOf(PER_SECOND.answered), new Map<string, number[]>()];
+  return (key) => rows.getOrInsertComputed(key, () => perSlotOf(table.select({ key })));
 }
 
 /** VUs start fewer iterations as their target slows down, so only arrivals are measured by their number. */

@@ -1,9 +1,9 @@
 // Finds in the distribution of one endpoint's durations over time when it was slow, and whether it slowed down steadily.
 
 import { CLASSES, medianClassOf, msOf, rowOf, slowFromMs, type Stretch } from "../../metrics/series/answer-times.ts";
-import { type Counts, slotAt, startMsOf } from "../../metrics/series/per-second.ts";
-import { type Burst, burstsOf, MAX_GAP_MS } from "./bursts.ts";
-import { lengthOf, overlap, type Span } from "./found-period.ts";
+import { slotAt, startMsOf } from "../../metrics/series/per-second.ts";
+import { type Burst, burstsOf, isUnusual, type Tally } from "./bursts.ts";
+import { lengthOf, overlap, type Span, sumIn } from "./found-period.ts";
 import { sum } from "./sums.ts";
 
 /** A shorter time of slow answers shows in the percentiles, unless it recurs this often with pauses of at most this. */
@@ -20,8 +20,8 @@ const SAME_LOAD = 1.1;
 
 /** What all endpoints of a run share. */
 export interface Surroundings {
-  /** The counts of `PER_SECOND.answered`. */
-  readonly rows: ReadonlyMap<string, Counts>;
+  /** Returns the counts of each slot for a key of `PER_SECOND.answered`. */
+  readonly rows: (key: string) => readonly number[];
   /** The results are complete until this time, but for the requests that were in flight then. */
   readonly knownUntilMs: number;
   /** Returns measures of the load that was asked for in a time, such as its VUs and its arrivals. */
@@ -45,8 +45,9 @@ export function slownessOf(stretches: readonly Stretch[], around: Surroundings):
   if (windows.length === 0) return [];
   const rises = riseIn(windows, around);
   const usual = windows.reduce((a, b) => (medianClassOf(b.counts) < medianClassOf(a.counts) ? b : a));
-  const isTheRise = (one: Span): boolean =>
-    rises.some((rise) => overlap(one, rise) && one.untilMs >= rise.untilMs - 1000);
+  const levelAt = (span: Span): number => meanMs(totalOf(windows.filter((one) => overlap(one, span))));
+  const isTheRise = (one: Slowness): boolean =>
+    rises.some((rise) => overlap(one, rise)) && one.slowMs < slowFromMs(levelAt(one));
   const median = medianClassOf(usual.counts);
   const usualMs = meanMs(usual.counts.map((count, i) => (msOf(i) < slowFromMs(msOf(median)) ? count : 0)));
   return [...rises, ...slowTimesOf(stretches, usualMs, around).filter((one) => !isTheRise(one))];
@@ -62,17 +63,19 @@ export function perSlot(
   const classes = Array.from({ length: CLASSES }, (_, i) => i).filter((i) => isChosen(msOf(i)));
   for (const [key, ofRow] of Map.groupBy(classes, rowOf))
     for (const { first, end, counts } of stretches) {
-      const count = sum(ofRow.map((i) => counts[i]!));
-      if (count === 0) continue;
-      const weights = Array.from({ length: end - first }, (_, i) => rows.get(key)?.get(first + i) ?? 0);
+      const count = ofRow.reduce((all, i) => all + counts[i]!, 0);
+      const weights = count === 0 ? [] : rows(key).slice(first, end);
       const factor = count / Math.max(1, sum(weights));
-      weights.forEach((weight, i) => (slots[first + i]! += factor * weight));
+      for (let i = 0; i < weights.length; i++) slots[first + i]! += factor * weights[i]!;
     }
   return slots;
 }
 
-export const totalOf = (all: readonly Pick<Window, "counts">[]): number[] =>
-  Array.from({ length: CLASSES }, (_, i) => sum(all.map(({ counts }) => counts[i]!)));
+export function totalOf(stretches: readonly Pick<Window, "counts">[]): number[] {
+  const total = Array<number>(CLASSES).fill(0);
+  for (const { counts } of stretches) for (let i = 0; i < CLASSES; i++) total[i]! += counts[i]!;
+  return total;
+}
 
 /** Returns the geometric mean, which a few very long answers hardly move. */
 const meanMs = (counts: readonly number[]): number => msOf(sum(counts.map((count, i) => count * i)) / sum(counts));
@@ -131,31 +134,45 @@ function slowTimesOf(stretches: readonly Stretch[], usualMs: number, { rows, kno
   const isSlow = (ms: number): boolean => ms >= slowFromMs(usualMs);
   const slowIn = (some: readonly Stretch[]): number[] => totalOf(some).map((n, i) => (isSlow(msOf(i)) ? n : 0));
   const ofRun = slowIn(stretches);
-  if (sum(ofRun) === 0) return [];
+  if (sum(ofRun) === 0 || isEven(stretches, ofRun.findIndex(Boolean))) return [];
   const [slow, prompt] = [perSlot(stretches, rows, isSlow), perSlot(stretches, rows, (ms) => !isSlow(ms))];
   // VUs that meet a pause ask nothing more. Their few slow requests would be lost among the prompt ones just before.
   const requests = slow.map((count, slot) => count + Math.min(prompt[slot]!, prompt[slot + 1] ?? Infinity));
   // The latest seconds seem better than they were, because their slow answers have yet to come.
   const unsure = slotAt(knownUntilMs - 2 * meanMs(ofRun));
   const odds = sum(slow) / sum(prompt);
-  for (let slot = unsure; slot < slow.length; slot++)
-    if (slow[slot]! < odds * prompt[slot]!) slow[slot] = prompt[slot] = requests[slot] = 0;
-  // VUs that wait for slow answers ask again only after those, so their requests come in waves.
-  const gapMs = MAX_GAP_MS + meanMs(ofRun);
-  const bursts = burstsOf(new Map(slow.entries()), requests, { gapMs, minShare: MIN_SHARE });
+  const known = Math.max(unsure, 1 + slow.findLastIndex((count, slot) => count > odds * prompt[slot]!));
+  for (const counts of [slow, prompt, requests]) counts.fill(0, known);
+  const bursts = burstsOf(slow, requests, { minShare: MIN_SHARE });
   const ofBursts = (counts: readonly number[], some: readonly Span[]): number =>
-    sum(some.map(({ fromMs, untilMs }) => sum(counts.slice(slotAt(fromMs), slotAt(untilMs - 1) + 1))));
-  const otherOdds = (sum(slow) - ofBursts(slow, bursts)) / Math.max(1, sum(prompt) - ofBursts(prompt, bursts));
+    sum(some.map((span) => sumIn(counts, span)));
+  const tallyOf = (events: number, others: number): Tally => ({ events, requests: events + others });
+  const rest = tallyOf(sum(slow) - ofBursts(slow, bursts), sum(prompt) - ofBursts(prompt, bursts));
   return spellsOf(bursts).flatMap((spells): Slowness[] => {
     const span = { fromMs: spells[0]!.fromMs, untilMs: spells.at(-1)!.untilMs };
     const count = ofBursts(slow, spells);
-    if (count < 2 * otherOdds * ofBursts(prompt, spells)) return [];
+    if (!isUnusual(tallyOf(count, ofBursts(prompt, spells)), rest)) return [];
     const own = stretches.filter(({ first, end }) =>
       overlap({ fromMs: startMsOf(first), untilMs: startMsOf(end) }, span),
     );
-    const size = { count: Math.round(count), slowMs: meanMs(slowIn(own)), usualMs };
+    const size = {
+      count: Math.round(count),
+      slowMs: meanMs(slowIn(own)),
+      usualMs,
+      isMixed: count < sumIn(prompt, span),
+    };
     return [{ kind: "slow", ...span, ...size, ...(spells.length > 1 && { spells: spells.length }) }];
   });
+}
+
+/** Looking at each second of a long run takes time, and is of no use if all stretches have the same share of slow answers. */
+function isEven(stretches: readonly Stretch[], slowFrom: number): boolean {
+  if (stretches.every(({ first, end }) => end - first === 1)) return false;
+  const answersFrom = (timeClass: number): number[] => stretches.map(({ counts }) => sum(counts.slice(timeClass)));
+  const [slow, all] = [answersFrom(slowFrom), answersFrom(0)];
+  const share = sum(slow) / sum(all);
+  const standsOut = (count: number, i: number): boolean => count > share * all[i]! + 3 * Math.sqrt(share * all[i]!);
+  return !slow.some(standsOut) && burstsOf(slow, all).length === 0;
 }
 
 /** Returns each long burst by itself, and the short ones that recur in groups. */

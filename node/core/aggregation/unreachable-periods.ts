@@ -3,14 +3,15 @@
 
 import { NO_RESPONSE } from "../../metrics/results.ts";
 import { ANSWER_TIMES, medianClassOf, msOf, slowFromMs, stretchesOf } from "../../metrics/series/answer-times.ts";
-import { type Counts, PER_SECOND, TROUBLE } from "../../metrics/series/per-second.ts";
+import { PER_SECOND, perSlotOf, TROUBLE } from "../../metrics/series/per-second.ts";
 import { type Counter, type Gauge, OTHER } from "../../metrics/series/series.ts";
 import { isUnusual } from "./bursts.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
-import { allCounts, concurrent, countIn, countsByKey, isOngoing, lengthOf, slotsOf, spanOf } from "./found-period.ts";
-import { isMostlyIn, overlapMs, SLACK_MS } from "./found-period.ts";
+import { allCounts, concurrent, countIn, countsByKey, isOngoing, lengthOf, spanOf } from "./found-period.ts";
+import { isMostlyIn, overlapMs, SLACK_MS, sumIn } from "./found-period.ts";
 import { compareText, tagOf } from "./series-table.ts";
-import { perSlot, totalOf } from "./slowness.ts";
+import { rowsOf } from "./slow-periods.ts";
+import { perSlot, type Surroundings, totalOf } from "./slowness.ts";
 import { sum } from "./sums.ts";
 
 /** The agents' requests suffer this many times as often as the others', of which this many are prompt. */
@@ -26,8 +27,8 @@ interface Trouble extends Span, Record<"agent" | "endpoint", string> {
 export function unreachablePeriodsOf(input: TimelineInput): Found<"unreachable">[] {
   const troubles = troublesOf(input);
   if (troubles.length === 0) return [];
-  const [rows, suffered] = [countsByKey(input, PER_SECOND.answered), allCounts(input, PER_SECOND.suffered)];
-  const answers = allCounts(input, PER_SECOND.answered);
+  const [rows, suffered] = [rowsOf(input), allCounts(input, PER_SECOND.suffered)];
+  const answers = perSlotOf(input.merged.readings.tableOf(PER_SECOND.answered).all);
   const causes = [...countsByKey(input, PER_SECOND.failed)].filter(([cause]) => NO_RESPONSE.has(cause));
   const promptOf = new Map<string, number[]>();
   return concurrent(troubles).flatMap((group): Found<"unreachable">[] => {
@@ -38,14 +39,12 @@ export function unreachablePeriodsOf(input: TimelineInput): Found<"unreachable">
     if (agents.length >= input.membersAt(span.fromMs) || (!cause && lengthOf(span) < MIN_WAITING_MS)) return [];
     const ofOthers = Math.max(0, countIn(suffered, span) - events);
     const own = { events, requests: events + prompt };
-    const others = { events: ofOthers, requests: Math.max(ofOthers, countIn(answers, span) - prompt) };
+    const others = { events: ofOthers, requests: Math.max(ofOthers, sumIn(answers, span) - prompt) };
     if (events * others.requests < TIMES_THE_OTHERS * ofOthers * own.requests || !isUnusual(own, others)) return [];
     // An endpoint that only these agents have asked may be at fault itself. The outer slots have answers of other times.
-    const served = [...new Set(group.map(({ endpoint }) => endpoint))].flatMap((endpoint) => {
+    const served = [...new Set(group.map(({ endpoint }) => endpoint))].map((endpoint) => {
       const counts = promptOf.getOrInsertComputed(endpoint, () => promptAnswersOf(endpoint, rows, input));
-      return slotsOf(span)
-        .slice(1, -1)
-        .map((slot) => counts[slot] ?? 0);
+      return sumIn(counts, { fromMs: span.fromMs + 1000, untilMs: span.untilMs - 1000 });
     });
     if (sum(served) - prompt < MIN_PROMPT) return [];
     const names = agents.map(input.nameOf).sort(compareText);
@@ -85,7 +84,7 @@ function troublesOf({ merged: { readings } }: TimelineInput): Trouble[] {
   });
 }
 
-function promptAnswersOf(endpoint: string, rows: ReadonlyMap<string, Counts>, { merged }: TimelineInput): number[] {
+function promptAnswersOf(endpoint: string, rows: Surroundings["rows"], { merged }: TimelineInput): number[] {
   const stretches = stretchesOf(merged.readings.tableOf(ANSWER_TIMES).select({ endpoint }));
   const limitMs = slowFromMs(msOf(medianClassOf(totalOf(stretches))));
   return perSlot(stretches, rows, (ms) => ms < limitMs);

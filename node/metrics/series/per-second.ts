@@ -95,17 +95,24 @@ export function seriesOfSlots(metric: string, first: number, last: number, key =
 /** The number of events in each slot that has any, in the order of the slots. */
 export type Counts = ReadonlyMap<number, number>;
 
-/** Adds up the trends of any pages and keys. */
-export function countsOf(pages: readonly Series[]): Counts {
-  const counts = new Map<number, number>();
+/** Adds up the trends of any pages and keys. The array has an element for each slot up to the last that has events. */
+export function perSlotOf(pages: readonly Series[]): number[] {
+  const counts: number[] = [];
   for (const { tags, value } of pages) {
     const first = SLOTS_PER_PAGE * Number(tags.find(({ name }) => name === "page")?.value);
     const { index = [], count = [] } = (value as Partial<Trend>).sketch ?? {};
-    for (const [i, bucket] of index.entries()) {
-      const slot = first + bucket - bucketOf(0);
-      if (Number.isInteger(slot) && slot >= 0 && slot <= MAX_SLOT)
-        counts.set(slot, (counts.get(slot) ?? 0) + count[i]!);
+    for (let i = 0; i < index.length; i++) {
+      const slot = first + index[i]! - bucketOf(0);
+      if (!Number.isInteger(slot) || slot < 0 || slot > MAX_SLOT) continue;
+      while (counts.length <= slot) counts.push(0);
+      counts[slot]! += count[i]!;
     }
   }
-  return new Map([...counts].sort(([a], [b]) => a - b));
+  return counts;
+}
+
+export function countsOf(pages: readonly Series[]): Counts {
+  const counts = new Map<number, number>();
+  perSlotOf(pages).forEach((count, slot) => count > 0 && counts.set(slot, count));
+  return counts;
 }

@@ -5,7 +5,7 @@ import { changeText, figureName, sizeText } from "../change-view.ts";
 import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
-import { briefName, endpointText } from "../periods.ts";
+import { briefName, endpointText, periodsOf } from "../periods.ts";
 import { rootOf, variableOf } from "../shared-causes.ts";
 import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
@@ -60,7 +60,9 @@ export function failedRequests(summary: Summary): Reason[] {
   if (requests.failed === 0) return [];
   const share = `${requests.failed} of ${counted(requests.total, nounOf(summary))}`;
   const timeouts = errorCount(summary, "timeout");
-  if (timeouts >= requests.failed) return plain(`the target did not answer ${share}`);
+  const isOfAgents = periodsOf(summary).some(({ kind }) => kind === "unreachable");
+  if (timeouts >= requests.failed)
+    return plain(isOfAgents ? `${share} timed out` : `the target did not answer ${share}`);
   const first = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
   const top = first && rootOf(first, failures);
   if (top?.kind === "missing_capture") {

@@ -3,6 +3,7 @@
 import type { Period, SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
+import { clipped } from "../columns.ts";
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, firstNames, trim } from "../format.ts";
 import { nounOf } from "../metrics.ts";
@@ -18,6 +19,8 @@ const REPORT_AGE_S = 1;
 const CURRENT_S = 3;
 /** The charts mark every event, such as a lost agent, but their legend lists only this many of each kind. */
 const MAX_LISTED = 3;
+/** A longer label would cover its neighbours. The legend has it whole. */
+const MAX_LABEL_COLUMNS = 32;
 /** A low rate is averaged over about this many requests. With fewer, one more or less would look like a change. */
 const REQUESTS_PER_WINDOW = 5;
 
@@ -103,7 +106,7 @@ function periodBands(summary: Summary): (Band & Mark)[] {
       atS: period.atSeconds,
       fromS: period.atSeconds,
       toS: period.atSeconds + period.seconds,
-      label: periodLabel(period, summary),
+      label: clipped(periodLabel(period, summary), MAX_LABEL_COLUMNS),
       text: `${name} from ${firstNames(starts, MAX_LISTED)}`,
       colour: SIDES[period.side].colour,
     }));

@@ -9,7 +9,10 @@ import { forSeeds } from "../../support/random.ts";
 function noisy(random, seconds, rate, shareAt) {
   const failed = (second) => Array.from({ length: rate }).filter(() => random.next() < shareAt(second)).length;
   const counts = new Map(Array.from({ length: seconds }, (_, second) => [second, failed(second)]));
-  return burstsOf(counts, new Array(seconds).fill(rate), 2000);
+  return burstsOf(
+    Array.from({ length: seconds }, (_, slot) => counts.get(slot) ?? 0),
+    new Array(seconds).fill(rate),
+  );
 }
 
 it("a steady share of failures is no burst, however large it is", () => {

@@ -82,6 +82,8 @@ function summarised(options) {
     elapsedMs: 1000 * seconds,
     widthMs,
     isFinal,
+    membersAt: () => agents,
+    nameOf: (member) => member,
   };
   return timelineOf(input, 0);
 }
@@ -272,3 +274,37 @@ for (const [status, isPeriod] of [
       isPeriod ? [["errors", `status ${status}`]] : [],
     );
   });
+
+const toldOf = (options) => summarised(options).timeline.map(({ kind, names }) => [kind, names]);
+const ofAgents = (count, outcome) => (request) => (request.agent < count ? between(10, 99, outcome)(request) : FAST);
+
+test("agents whose requests hang are named while they still wait, and the target only if all of them do", () => {
+  for (const load of [{ vus: 8 }, { everyMs: 50 }]) {
+    const live = (count) =>
+      toldOf({ target: ofAgents(count, { tookMs: 60_000 }), ...load, seconds: 16, isFinal: false });
+    assert.deepEqual(live(2), [["unreachable", ["agent-0", "agent-1"]]]);
+    assert.deepEqual(live(3), [["no_answer", undefined]]);
+  }
+});
+
+test("one agent of 200 whose connections are rejected is named", () => {
+  assert.deepEqual(toldOf({ target: ofAgents(1, REFUSED), agents: 200, seconds: 20 }), [["unreachable", ["agent-0"]]]);
+});
+
+test("an endpoint that only one agent asks is at fault itself", () => {
+  const names = ["/a"];
+  const target = (request) => {
+    names[1] = request.agent === 0 ? "/b" : "/a";
+    return request.name === "/b" ? between(10, 25, REFUSED)(request) : FAST;
+  };
+  assert.deepEqual(toldOf({ target, names, vus: 8 }), [["errors", ["/b"]]]);
+});
+
+test("an agent's trouble does not hide a later outage of the target", () => {
+  const target = (request) =>
+    request.agent === 0 && request.atMs < 15_000 ? REFUSED : between(22, 30, REFUSED)(request);
+  assert.deepEqual(toldOf({ target }), [
+    ["unreachable", ["agent-0"]],
+    ["errors", undefined],
+  ]);
+});
