@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verdictOf } from "../../node/summary/judging/verdict.ts";
 import { periodBrief } from "../../node/summary/periods.ts";
-import { periodBrief } from "../../node/summary/periods.ts";
 import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";

@@ -159,7 +159,6 @@ function slowTimesOf(stretches: readonly Stretch[], usualMs: number, { rows, kno
       count: Math.round(count),
       slowMs: meanMs(slowIn(own)),
       usualMs,
-      isMixed: count < sumIn(prompt, span),
     };
     return [{ kind: "slow", ...span, ...size, ...(spells.length > 1 && { spells: spells.length }) }];
   });
