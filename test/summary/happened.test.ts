@@ -5,7 +5,6 @@ import { test } from "node:test";
 import { verdictOf } from "../../node/summary/judging/verdict.ts";
 import { periodBrief } from "../../node/summary/periods.ts";
 import { selectHappenings } from "../../node/summary/rendering/happened.ts";
-import { selectHappenings } from "../../node/summary/rendering/happened.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";

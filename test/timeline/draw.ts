@@ -62,7 +62,7 @@ export function drawSubtle(seed) {
   const random = new Random(Math.imul(seed, 0x85ebca6b));
   const run = { ...draw(seed, []), isOddAlone: false };
   const what = random.pick([...OF_TIMES, ...OF_NETWORK, ...HEALTHY_TIMES]);
-  if (HEALTHY_TIMES.includes(what)) return { ...run, healthy: what, hasMaxVus: false, isLong: false };
+  if (HEALTHY_TIMES.includes(what)) return { ...run, healthy: what, hasMaxVus: false };
   const atS = random.between(7, 11);
   const times = {
     pauses: { atS, forS: 26 },
@@ -71,7 +71,9 @@ export function drawSubtle(seed) {
   }[what] ?? { atS, forS: random.between(8, 12) };
   // An agent needs several requests in flight to show that it is not one of them that hangs.
   const swarm = OF_NETWORK.includes(what) && { agents: random.pick([2, 3, 5]), size: run.size + 40 };
-  return { ...run, ...swarm, causes: [{ what, agent: random.below(5), ...times }] };
+  // A rise must last for several intervals of the time series, which are wide in a run of hours.
+  const isLong = run.isLong && what !== "slowing";
+  return { ...run, ...swarm, isLong, causes: [{ what, agent: random.below(5), ...times }] };
 }
 
 /** Returns the scenarios, in the form that plans and k6 share. The iterations of "main" take about half a second. */
@@ -99,7 +101,13 @@ export function scenariosOf({ causes, healthy, isOpen, size, hasMaxVus, oddVus, 
     const start = isOpen
       ? { executor: "ramping-arrival-rate", startRate: 5 }
       : { executor: "ramping-vus", startVUs: 3 };
-    return { main: { ...start, stages: [{ duration: ms(seconds), target: 2 * size }], gracefulStop: "15s" } };
+    return {
+      main: {
+        ...start,
+        stages: [{ duration: ms(seconds), target: Math.round((2 * size * seconds) / SECONDS) }],
+        gracefulStop: "15s",
+      },
+    };
   }
   if (healthy === "heavy later")
     return { main: isOpen ? open : closed(size), odd: { ...closed(size), startTime: "20s", duration: "15s" } };

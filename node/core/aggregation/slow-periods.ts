@@ -10,10 +10,11 @@ import { slownessOf, type Surroundings } from "./slowness.ts";
 import { sum } from "./sums.ts";
 
 export function slowPeriodsOf(input: TimelineInput): Found<"slow" | "slowing">[] {
-  const { merged, elapsedMs, isFinal } = input;
+  const { merged, elapsedMs, isFinal, widthMs } = input;
   const around = {
     rows: rowsOf(input),
     knownUntilMs: elapsedMs,
+    widthMs,
     loadIn: (span: Span) => loadIn(span, input),
   };
   const hasNames = endpointCountOf(input) > 1;

@@ -14,7 +14,7 @@ const MIN_SHARE = 0.2;
 /** A run is cut into up to this many windows, each of at least this many answers. The fastest says what is usual. */
 const [WINDOWS, MIN_ANSWERS] = [12, 10];
 /** A steady rise has this factor and this size and lasts this long. Its two largest steps make at most this part of it. */
-const [MIN_FACTOR, MIN_RISE_MS, MIN_RISING_MS, MAX_OF_TWO_STEPS] = [2, 50, 10_000, 0.7];
+const [MIN_FACTOR, MIN_RISE_MS, MIN_RISING_INTERVALS, MAX_OF_TWO_STEPS] = [2, 50, 10, 0.7];
 /** A load that has grown by less than this factor has stayed the same. */
 const SAME_LOAD = 1.1;
 
@@ -26,6 +26,8 @@ export interface Surroundings {
   readonly knownUntilMs: number;
   /** Returns measures of the load that was asked for in a time, such as its VUs and its arrivals. */
   loadIn(span: Span): readonly number[];
+  /** The load is known in intervals of this length, so it takes several to show that it has stayed the same. */
+  readonly widthMs: number;
 }
 
 export interface Slowness extends Span {
@@ -83,7 +85,8 @@ const meanMs = (counts: readonly number[]): number => msOf(sum(counts.map((count
 function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[] {
   const windows: Window[] = [];
   const minSlots = ((stretches.at(-1)?.first ?? 0) - (stretches[0]?.first ?? 0)) / WINDOWS;
-  let [open, answers]: [Stretch[], number] = [[], 0];
+  let open: Stretch[] = [];
+  let answers = 0;
   for (const stretch of stretches) {
     open.push(stretch);
     answers += sum(stretch.counts);
@@ -91,7 +94,8 @@ function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[
     if (answers < MIN_ANSWERS || (stretch.end - open[0]!.first < minSlots && !isLast)) continue;
     const untilMs = Math.min(knownUntilMs, startMsOf(stretch.end));
     windows.push({ fromMs: startMsOf(open[0]!.first), untilMs, counts: totalOf(open) });
-    [open, answers] = [[], 0];
+    open = [];
+    answers = 0;
   }
   return windows;
 }
@@ -101,7 +105,7 @@ const hasRisen = (from: readonly number[], to: readonly number[]): boolean =>
   to.some((load, i) => load > SAME_LOAD * from[i]! + 1);
 
 /** More load may take longer on a healthy target, so a rise counts only from the time that had the load of its peak. */
-function riseIn(windows: readonly Window[], { loadIn }: Surroundings): Slowness[] {
+function riseIn(windows: readonly Window[], { loadIn, widthMs }: Surroundings): Slowness[] {
   const all = windows.map(({ counts }) => meanMs(counts));
   const slowMs = Math.max(...all);
   const peak = all.indexOf(slowMs);
@@ -117,8 +121,9 @@ function riseIn(windows: readonly Window[], { loadIn }: Surroundings): Slowness[
   const after = all.findIndex((ms, i) => i > peak && 2 * ms < slowMs + usualMs);
   const own = windows.slice(first, after < 0 ? undefined : after);
   const span = { fromMs: own[0]!.fromMs, untilMs: own.at(-1)!.untilMs };
-  const isLarge = slowMs >= Math.max(MIN_FACTOR * usualMs, usualMs + MIN_RISE_MS) && lengthOf(span) >= MIN_RISING_MS;
-  if (!isSteady || !isLarge || !differ(windows[first]!.counts, windows[peak]!.counts)) return [];
+  const isLarge = slowMs >= Math.max(MIN_FACTOR * usualMs, usualMs + MIN_RISE_MS);
+  const isLong = lengthOf(span) >= MIN_RISING_INTERVALS * widthMs;
+  if (!isSteady || !isLarge || !isLong || !differ(windows[first]!.counts, windows[peak]!.counts)) return [];
   return [{ kind: "slowing", ...span, count: sum(totalOf(own)), slowMs, usualMs }];
 }
 
@@ -155,11 +160,7 @@ function slowTimesOf(stretches: readonly Stretch[], usualMs: number, { rows, kno
     const own = stretches.filter(({ first, end }) =>
       overlap({ fromMs: startMsOf(first), untilMs: startMsOf(end) }, span),
     );
-    const size = {
-      count: Math.round(count),
-      slowMs: meanMs(slowIn(own)),
-      usualMs,
-    };
+    const size = { count: Math.round(count), slowMs: meanMs(slowIn(own)), usualMs };
     return [{ kind: "slow", ...span, ...size, ...(spells.length > 1 && { spells: spells.length }) }];
   });
 }

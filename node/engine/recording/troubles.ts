@@ -39,7 +39,11 @@ export class Troubles {
   /** The thread has had no answer from `fromMs` to `untilMs`. */
   suffered(endpoint: string, fromMs: number, untilMs: number): void {
     const series = this.#series;
-    if (this.#score === 0) [this.#fromMs, this.#suffered, this.#prompt, this.#slots] = [fromMs, 0, 0, null];
+    if (this.#score === 0) {
+      this.#fromMs = fromMs;
+      this.#suffered = this.#prompt = 0;
+      this.#slots = null;
+    }
     this.#perSecond.add(fromMs);
     this.#suffered++;
     this.#score = Math.min(FULL_SCORE, this.#score + STEP);

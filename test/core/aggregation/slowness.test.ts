@@ -8,6 +8,7 @@ import { Recorder } from "../../../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../../../node/engine/recording/series-layout.ts";
 import { SeriesReader } from "../../../node/engine/recording/series-reader.ts";
 import { Troubles } from "../../../node/engine/recording/troubles.ts";
+import { intervalMs } from "../../../node/metrics/results.ts";
 import { ANSWER_TIMES, stretchesOf } from "../../../node/metrics/series/answer-times.ts";
 import { PER_SECOND, perSlotOf, TROUBLE } from "../../../node/metrics/series/per-second.ts";
 import { Random } from "../../../sim/base/random.ts";
@@ -41,7 +42,7 @@ function found(tookMs, { seconds = 40, loadIn = () => [100], ...load } = {}) {
   const rows = (key) =>
     perSlotOf(series.filter((one) => one.metric === PER_SECOND.answered && one.tags[0].value === key));
   const stretches = stretchesOf(series.filter(({ metric }) => metric === ANSWER_TIMES));
-  return slownessOf(stretches, { rows, knownUntilMs: 1000 * seconds, loadIn });
+  return slownessOf(stretches, { rows, knownUntilMs: 1000 * seconds, loadIn, widthMs: intervalMs(1000 * seconds) });
 }
 
 function assertOne(all, kind, fromS, untilS, slackS = 1) {
