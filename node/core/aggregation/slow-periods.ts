@@ -3,6 +3,7 @@
 import { ANSWER_TIMES, stretchesOf } from "../../metrics/series/answer-times.ts";
 import { PER_SECOND, perSlotOf } from "../../metrics/series/per-second.ts";
 import { OTHER } from "../../metrics/series/series.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
 import { concurrent, endpointCountOf, isOngoing, spanOf, sumIn } from "./found-period.ts";
 import { compareText, tagOf } from "./series-table.ts";
@@ -51,11 +52,17 @@ export function rowsOf({ merged }: TimelineInput): Surroundings["rows"] {
   return (key) => rows.getOrInsertComputed(key, () => perSlotOf(table.select({ key })));
 }
 
-/** VUs start fewer iterations as their target slows down, so only arrivals are measured by their number. */
 function loadIn({ fromMs, untilMs }: Span, { plan, merged, widthMs }: TimelineInput): number[] {
   const hasArrivals = plan.scenarios.some(({ executor }) => "curve" in executor);
+  // Fixed iterations have no VU time. With arrivals, the busy VUs would be an effect of the slowness.
+  const isFixed = !hasArrivals && plan.scenarios.some(({ executor }) => hasFixedIterations(executor));
   const own = merged.intervals.filter(({ index }) => (index + 1) * widthMs > fromMs && index * widthMs < untilMs);
-  const loads = [own.map(({ vuMs = 0 }) => vuMs), own.map((one) => (hasArrivals ? one.started + one.dropped : 0))];
+  const loads = [
+    own.map(({ vuMs = 0 }) => vuMs),
+    own.map(({ vus = 0 }) => (isFixed ? vus : 0)),
+    // The iterations of VUs vary by chance, and their root varies by less than one.
+    own.map(({ started, dropped }) => (hasArrivals ? started + dropped : Math.sqrt(started))),
+  ];
   // The median leaves out the intervals that the load covers only in part.
   return loads.map((all) => all.sort((a, b) => a - b)[all.length >> 1] ?? 0);
 }

@@ -100,7 +100,7 @@ function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[
   return windows;
 }
 
-/** Counts of a steady load differ by one. */
+/** The measures of a steady load may differ by one. */
 const hasRisen = (from: readonly number[], to: readonly number[]): boolean =>
   to.some((load, i) => load > SAME_LOAD * from[i]! + 1);
 
