@@ -25,7 +25,8 @@ const EVALUATION = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 
  */
 export function simulate(run, seconds = SECONDS) {
   const random = new Random(run.seed);
-  const stage = { run, random, startMs: Infinity, answer: (path, nowS) => answerOf(run, path, nowS, random) };
+  const answer = (path, nowS, scenario) => answerOf(run, path, nowS, random, scenario);
+  const stage = { run, random, startMs: Infinity, answer };
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
   const world = new World(run.seed, { threading });
   using _ = threadTime(stage);
@@ -77,7 +78,7 @@ function runnerOf(stage, thread, ofThread, agent) {
     };
     const next = () => {
       if (step === paths.length) return later(() => end("complete"), random.between(...thinkMs));
-      const request = { method: "GET", origin: ORIGIN, path: paths[step], headers: [], body: null };
+      const request = { method: "GET", origin: ORIGIN, path: paths[step], headers: [], body: null, scenario };
       session.send(operations[step++], request, { onDone: next }, monotonicMs());
     };
     const begin = (intendedMs, startMs) => {

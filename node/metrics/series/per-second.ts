@@ -13,8 +13,10 @@ const named = (name: string): string => `${INTERNAL_PREFIX}per_second.${name}`;
 export const PER_SECOND = {
   /** Failed requests, by their cause. */
   failed: named("failed"),
-  /** Answers that took far longer than usual, by their endpoint and by the time at which they were asked for. */
-  slow: named("slow"),
+  /** Successful requests, by `rowOf` their duration and by the time at which they were sent. */
+  answered: named("answered"),
+  /** Requests that got no response, or a far later one than is usual in their thread. */
+  suffered: named("suffered"),
   /** Dropped iterations, by their reason and by the time at which they were due. */
   dropped: named("dropped"),
   /** Signs of a generator that has begun to fall behind, which alone cost nothing. */
@@ -31,9 +33,11 @@ export const PER_SECOND = {
 
 /** This gauge spans the times at which the endpoint or agent `name` had the events of the tags `of` and `key`. */
 export const WHERE = named("where");
-/** These trends have the tag `endpoint`: how long its slow answers took, and how long the others did on average. */
-export const SLOW_TIMES = named("slow_times");
-export const USUAL_TIMES = named("usual_times");
+/**
+ * These describe a time in which many requests of the agent `agent` suffered: a gauge of its span, and counters of those
+ * requests and the prompt ones. It began in the second `second`, and `endpoint` is that of one request.
+ */
+export const TROUBLE = { span: named("trouble"), suffered: named("trouble.suffered"), prompt: named("trouble.prompt") };
 
 /** A report sends a trend whole whenever it has changed, so each holds only this many slots. */
 const SLOTS_PER_PAGE = 600;
@@ -91,17 +95,24 @@ export function seriesOfSlots(metric: string, first: number, last: number, key =
 /** The number of events in each slot that has any, in the order of the slots. */
 export type Counts = ReadonlyMap<number, number>;
 
-/** Adds up the trends of any pages and keys. */
-export function countsOf(pages: readonly Series[]): Counts {
-  const counts = new Map<number, number>();
+/** Adds up the trends of any pages and keys. The array has an element for each slot up to the last that has events. */
+export function perSlotOf(pages: readonly Series[]): number[] {
+  const counts: number[] = [];
   for (const { tags, value } of pages) {
     const first = SLOTS_PER_PAGE * Number(tags.find(({ name }) => name === "page")?.value);
     const { index = [], count = [] } = (value as Partial<Trend>).sketch ?? {};
-    for (const [i, bucket] of index.entries()) {
-      const slot = first + bucket - bucketOf(0);
-      if (Number.isInteger(slot) && slot >= 0 && slot <= MAX_SLOT)
-        counts.set(slot, (counts.get(slot) ?? 0) + count[i]!);
+    for (let i = 0; i < index.length; i++) {
+      const slot = first + index[i]! - bucketOf(0);
+      if (!Number.isInteger(slot) || slot < 0 || slot > MAX_SLOT) continue;
+      while (counts.length <= slot) counts.push(0);
+      counts[slot]! += count[i]!;
     }
   }
-  return new Map([...counts].sort(([a], [b]) => a - b));
+  return counts;
+}
+
+export function countsOf(pages: readonly Series[]): Counts {
+  const counts = new Map<number, number>();
+  perSlotOf(pages).forEach((count, slot) => count > 0 && counts.set(slot, count));
+  return counts;
 }

@@ -6,7 +6,7 @@ import { commonClause } from "../examples.ts";
 import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
-import { briefName, endpointText } from "../periods.ts";
+import { briefName, endpointText, periodsOf } from "../periods.ts";
 import { rootOf, variableOf, withSameCause } from "../shared-causes.ts";
 import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
@@ -63,7 +63,8 @@ export function failedRequests(summary: Summary): Reason[] {
   const timeouts = errorCount(summary, "timeout");
   if (timeouts >= requests.failed) {
     const shared = commonClause(failures.filter(({ kind }) => kind === "timeout"));
-    return plain(`the target did not answer ${share}${shared}`);
+    const isOfAgents = periodsOf(summary).some(({ kind }) => kind === "unreachable");
+    return plain(`${isOfAgents ? `${share} timed out` : `the target did not answer ${share}`}${shared}`);
   }
   const first = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
   const top = first && rootOf(first, failures);
