@@ -48,7 +48,8 @@ class Results(logging.Handler):
         self._clear()
 
     def _clear(self) -> None:
-        #: Each method, name, status and error maps to the bytes received, the times, `_is_unnamed` and the sightings.
+        #: Each method, name, status and error maps to the bytes received, the times, `_is_unnamed`, the sightings,
+        #: and whether the next of those may need details.
         self._requests: dict[tuple[Any, Any, int, str | None], list[Any]] = {}
         #: Each origin, value of the backend header, outcome and name maps to the response times.
         self._instances: dict[tuple[str, str, bool, str], array[float]] = {}
@@ -75,13 +76,14 @@ class Results(logging.Handler):
         """`key` has the method, name, status and error. `greenlet` is the sender, if that is not the current one."""
         entry = self._requests.get(key)
         if entry is None:
-            entry = self._requests[key] = [0, array("d"), _is_unnamed(key[1], url), []]
+            entry = self._requests[key] = [0, array("d"), _is_unnamed(key[1], url), [], True]
         entry[1].append(math.nan if ms is None else ms)
         entry[0] += size or 0
         sightings = self.sightings
         if key[3] is not None:
             entry[3].append(sighting := sightings.plain(ms, response, start_time, greenlet))
-            sightings.describe(sighting, key, url, response)
+            if entry[4]:
+                entry[4] = sightings.describe(sighting, key, url, response)
         if ms is not None and ms > sightings.slow_from_ms:
             sightings.add_slow(key, ms, url, response, sightings.plain(ms, response, start_time, greenlet))
 
@@ -131,13 +133,13 @@ class Results(logging.Handler):
         self._lines.append({"level": level, "text": text.rstrip()[:MAX_TEXT_LENGTH]})
 
     def take(self, is_last: bool = False) -> dict[str, Any]:
-        for (_, _, _, error), (_, times, _, _) in self._requests.items():
+        for (_, _, _, error), (_, times, *_) in self._requests.items():
             if error != ERROR:
                 self._answers.add(times)
         batch = {
             "requests": [
                 [str(method), str(name), status, error and error[:MAX_TEXT_LENGTH], size, _packed(times), *rest]
-                for (method, name, status, error), (size, times, *rest) in self._requests.items()
+                for (method, name, status, error), (size, times, *rest, _) in self._requests.items()
             ],
             "instances": [[*key, _packed(times)] for key, times in self._instances.items()],
             "exceptions": [[*key, sightings] for key, sightings in self._exceptions.items()],

@@ -13,7 +13,7 @@ from .details import completed, details_of
 
 #: The agent shows even less of a header, but must first see all of a secret in it to mask that.
 MAX_HEADER_LENGTH = 512
-#: An event's `start_time` is ignored if it is further back, because a user's own client may take it from any clock.
+#: An event's `start_time` is ignored if it is further from now, because a user's own client may take it from any clock.
 MAX_AGE_SECONDS = 86_400
 
 
@@ -32,7 +32,7 @@ class Sightings:
         self._header = backend_header
         #: Returns the number and the iteration of the user to which a greenlet belongs.
         self.actor_of: Callable[[Any], Any] = lambda _greenlet: (None, None)
-        self._batch_at_ms = 1000 * time.monotonic()
+        self._begin_batch()
         self._warm_until_ms = -math.inf
         self.forget()
 
@@ -46,6 +46,9 @@ class Sightings:
         self._described: dict[int, dict[int, int]] = {}
         #: The number of causes after the warm-up, and within it.
         self._causes = [0, 0]
+
+    def _begin_batch(self) -> None:
+        self._batch_at_ms, self._batch_at_epoch = 1000 * time.monotonic(), time.time()
         self._spares = self._settings["spares"]
 
     def begin_run(self, start_ms: float) -> None:
@@ -62,17 +65,27 @@ class Sightings:
 
     def plain(self, ms: Any = None, response: Any = None, start_time: Any = None, greenlet: Any = None) -> list[Any]:
         """Returns a sighting without details."""
-        ms = float(ms) if ms is not None and math.isfinite(ms) else None
+        if ms is not None:
+            ms = float(ms) if math.isfinite(ms) else None
         # With `catch_response`, the event comes at the end of the `with` block, which may be long after the response.
-        age = time.time() - start_time if isinstance(start_time, float) else -1
-        at_ms = 1000 * time.monotonic() - (1000 * age if 0 <= age < MAX_AGE_SECONDS else ms or 0)
+        if type(start_time) is float and abs(start_time - self._batch_at_epoch) < MAX_AGE_SECONDS:
+            at_ms = self._batch_at_ms + 1000 * (start_time - self._batch_at_epoch)
+        else:
+            at_ms = 1000 * time.monotonic() - (ms or 0)
         vu, iteration = self.actor_of(getcurrent() if greenlet is None else greenlet)
-        return [round(at_ms), ms, vu, iteration, self.instance_of(response), None]
+        return [round(at_ms), ms, vu, iteration, self._header and self.instance_of(response), None]
 
-    def describe(self, sighting: list[Any], key: tuple[Any, Any, int, Any], url: Any, response: Any) -> None:
-        """Adds the details to a failure if it is among the first of its cause. `key` is that of its results."""
-        if self._needs_details(key, self._is_warm(sighting[1] or 0)):
+    def describe(self, sighting: list[Any], key: tuple[Any, Any, int, Any], url: Any, response: Any) -> bool:
+        """Adds the details to a failure if it is among the first of its cause. `key` is that of its results.
+
+        Returns False if no other failure with this key needs details in this batch.
+        """
+        is_warm = self._is_warm(sighting[1] or 0)
+        if self._needs_details(key, is_warm):
             sighting[5] = details_of(key[0], *completed(url, response), True, self._settings)
+            return True
+        # A shorter request of the same batch may have begun after the warm-up.
+        return is_warm and not self._is_warm(0)
 
     def _is_warm(self, ms: float) -> bool:
         """Uses the agent's rule, for which each request of a batch has ended as early as it can have."""
@@ -107,6 +120,5 @@ class Sightings:
     def take_slowest(self) -> list[Any]:
         """Ends a batch."""
         slow, self._slow = self._slow, []
-        self._batch_at_ms = 1000 * time.monotonic()
-        self._spares = self._settings["spares"]
+        self._begin_batch()
         return [[str(each.name), [*each.sighting[:5], details_of(*each.parts, self._settings)]] for each in slow]
