@@ -144,7 +144,10 @@ function effectsOf(causes: readonly Found[], drops: Counts): { rest: Counts; eff
   const effects: Cost[] = [];
   for (const { first, last } of chainsOf(drops))
     for (let slot = first; slot <= last; slot++) {
-      const period = causes.find((one) => slotAt(one.fromMs) - 1 <= slot && startMsOf(slot) < endOf(one) + RECOVERY_MS);
+      // A second counts if the cause reaches its middle.
+      const period = causes.find(
+        (one) => slotAt(one.fromMs) - 1 <= slot && startMsOf(slot) + 500 <= endOf(one) + RECOVERY_MS,
+      );
       if (period === undefined) break;
       effects.push({ period, missedIterations: rest.get(slot) ?? 0 });
       rest.delete(slot);

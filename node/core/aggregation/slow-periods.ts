@@ -6,6 +6,7 @@ import { OTHER } from "../../metrics/series/series.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Found, Span, TimelineInput } from "./found-period.ts";
 import { concurrent, endpointCountOf, isOngoing, spanOf, sumIn } from "./found-period.ts";
+import { arrivalsIn } from "./lost-load.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { slownessOf, type Surroundings } from "./slowness.ts";
 import { sum } from "./sums.ts";
@@ -52,7 +53,8 @@ export function rowsOf({ merged }: TimelineInput): Surroundings["rows"] {
   return (key) => rows.getOrInsertComputed(key, () => perSlotOf(table.select({ key })));
 }
 
-function loadIn({ fromMs, untilMs }: Span, { plan, merged, widthMs }: TimelineInput): number[] {
+function loadIn({ fromMs, untilMs }: Span, input: TimelineInput): number[] {
+  const { plan, merged, widthMs } = input;
   const hasArrivals = plan.scenarios.some(({ executor }) => "curve" in executor);
   // Fixed iterations have no VU time. With arrivals, the busy VUs would be an effect of the slowness.
   const isFixed = !hasArrivals && plan.scenarios.some(({ executor }) => hasFixedIterations(executor));
@@ -61,8 +63,9 @@ function loadIn({ fromMs, untilMs }: Span, { plan, merged, widthMs }: TimelineIn
     own.map(({ vuMs = 0 }) => vuMs),
     own.map(({ vus = 0 }) => (isFixed ? vus : 0)),
     // The iterations of VUs vary by chance, and their root varies by less than one.
-    own.map(({ started, dropped }) => (hasArrivals ? started + dropped : Math.sqrt(started))),
+    own.map(({ started, dropped }) => Math.sqrt(started + dropped)),
   ];
+  const arrivals = (arrivalsIn({ fromMs, untilMs }, input) * widthMs) / (untilMs - fromMs);
   // The median leaves out the intervals that the load covers only in part.
-  return loads.map((all) => all.sort((a, b) => a - b)[all.length >> 1] ?? 0);
+  return [arrivals, ...loads.map((all) => all.sort((a, b) => a - b)[all.length >> 1] ?? 0)];
 }
