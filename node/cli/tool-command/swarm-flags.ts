@@ -25,7 +25,7 @@ import { PUSH } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 
 const REPORTS = COMMAND_SPECS.run.options.filter(({ name }) =>
-  ["json", "junit", "markdown", "all-steps"].includes(name),
+  ["json", "junit", "markdown", "all-steps", "no-samples"].includes(name),
 );
 
 /** Stands for our --json in a tool that has a flag of that name itself. */

@@ -6,13 +6,14 @@ import { REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { FAILURES, type IterationFailure, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
-import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
+import type { Exchange, PreparedRequest, ServingInstance } from "../../protocols/contract/driver.ts";
 import { isRedirect } from "../../protocols/http/redirect.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { Evidence } from "./evidence.ts";
+import type { Occurrence } from "./example.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { withCredentials } from "./observer.ts";
 import { occurrenceOf, sentOf } from "./occurrence.ts";
@@ -79,6 +80,20 @@ export class StepFailures {
     this.#series.failure(slot);
     if (this.#evidence.failed(slot, atMs, actor))
       this.#evidence.addExample({ atMs, status: 0, actor, ...sentOf(withCredentials(request)) });
+  }
+
+  /** Counts an iteration that has ended early. `instance` and `occurrence` are of the request that has caused that. */
+  ofIteration(
+    kind: IterationFailure,
+    reason: string,
+    actor: Actor,
+    instance?: ServingInstance,
+    occurrence?: Occurrence,
+  ): void {
+    const [slot, atMs] = [this.#slotOf(0, kind, reason, null), occurrence?.atMs ?? monotonicMs()];
+    this.#series.failure(slot);
+    if (this.#evidence.failed(slot, atMs, actor, instance?.name, instance && this.served.shareOf(instance)))
+      this.#evidence.addExample(occurrence ?? { atMs, status: 0, actor });
   }
 
   /** Counts a failure that has no request. */

@@ -28,7 +28,7 @@ const ORDER = optional(
 );
 
 const SOURCE = optional(
-  struct("Where the rows have come from. `loadswarm publish` writes it, so that a failure can name its line.", {
+  struct("The file and the lines of the rows. `loadswarm publish` writes it.", {
     file: path("The name of the file."),
     lines: list(
       "The line of each row, in runs.",

@@ -218,7 +218,7 @@ export const KEYS = {
       "The response header that names the target's instance in the results, such as `x-pod`. Default: its address.",
     ),
   ),
-  samples: optional(flag("With false, no headers and nothing of a body are recorded for failed or slow requests.")),
+  samples: optional(flag("With false, examples of requests keep no headers or bodies.")),
   warmUp: optional(
     duration("What starts within this time is sent and charted, but left out of thresholds, tables and comparisons."),
   ),

@@ -4,10 +4,19 @@ import type { Actor } from "../../../common/actor.ts";
 import type { Phase } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
+import type { Occurrence } from "../../../engine/session/example.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
-import { GROUP_DURATION, type IterationFailure, MAX_SERIES } from "../../../metrics/series/series.ts";
+import { occurrenceOf } from "../../../engine/session/occurrence.ts";
+import { MAX_EXAMPLES } from "../../../metrics/series/example.ts";
+import {
+  GROUP_DURATION,
+  type IterationFailure,
+  MAX_REASONS_PER_STEP,
+  MAX_SERIES,
+} from "../../../metrics/series/series.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
+import type { Exchange, PreparedRequest, ServingInstance } from "../../../protocols/contract/driver.ts";
 import { BoundRequest } from "./bound-request.ts";
 import type { Flow } from "./flow.ts";
 import type { Instruction } from "./instructions.ts";
@@ -25,7 +34,17 @@ export interface Failure {
   /** The name of the step that failed, or of the data table that ran out of rows. */
   readonly step: string;
   readonly reason: string;
+  readonly instance?: ServingInstance | undefined;
+  readonly occurrence?: Occurrence;
 }
+
+export interface FailedRequest {
+  readonly request: PreparedRequest;
+  readonly exchange: Exchange;
+}
+
+/** This many of a step's failures keep their request, which is enough for the examples of all its reasons. */
+const MAX_KEPT_REQUESTS = MAX_EXAMPLES * MAX_REASONS_PER_STEP;
 
 export class BoundFlow {
   readonly instructions: readonly Instruction<BoundRequest>[];
@@ -38,6 +57,7 @@ export class BoundFlow {
   readonly #scenario: string;
   readonly #context: SessionContext;
   readonly #failures = new Map<string, StepFailures>();
+  readonly #keptRequests = new Map<string, number>();
   readonly #groupSlots = new Map<string, number>();
   /** Where the metric `iteration_failed` is stored, or -1 if it is not recorded. */
   readonly #rateSlot: number;
@@ -65,12 +85,20 @@ export class BoundFlow {
     if (this.#rateSlot >= 0) this.#context.arena.series.hit(this.#rateSlot, hasEndedEarly);
   }
 
+  /** Copies a request that has failed its iteration, since the driver may reuse the body before the iteration ends. */
+  kept(step: string, { request, exchange }: FailedRequest): Pick<Failure, "instance" | "occurrence"> {
+    const count = this.#keptRequests.get(step) ?? 0;
+    if (count === MAX_KEPT_REQUESTS) return { instance: exchange.instance };
+    this.#keptRequests.set(step, count + 1);
+    return { instance: exchange.instance, occurrence: occurrenceOf(request, exchange) };
+  }
+
   /** Records why an iteration failed. Setup and teardown are skipped, as they report failures in their result. */
-  recordFailure({ kind, step, reason }: Failure, actor: Actor): void {
+  recordFailure({ kind, step, reason, instance, occurrence }: Failure, actor: Actor): void {
     if (this.options.phase !== undefined) return;
     const create = (): StepFailures =>
       new StepFailures(this.#context.arena.series, this.#scenario, step, NO_EVALUATION);
-    this.#failures.getOrInsertComputed(step, create).unsent(kind, reason, actor);
+    this.#failures.getOrInsertComputed(step, create).ofIteration(kind, reason, actor, instance, occurrence);
     this.#context.observer?.onFailed?.(step, reason);
   }
 

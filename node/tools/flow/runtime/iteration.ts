@@ -7,7 +7,7 @@ import type { Session } from "../../../engine/session/session.ts";
 import type { Cookies } from "../../../protocols/contract/driver.ts";
 import { CookieJar } from "../../../protocols/http/cookies.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
-import type { BoundFlow, Failure } from "./bound-flow.ts";
+import type { BoundFlow, FailedRequest, Failure } from "./bound-flow.ts";
 import { delayMsAfter } from "./setup-backoff.ts";
 import { type Shared, Strand } from "./strand.ts";
 
@@ -142,9 +142,9 @@ export class FlowIteration implements Iteration, Shared {
   }
 
   /** Teardown goes on after a failed request, because its later steps may still have something to clean up. */
-  onFailure(step: string, reason: string): void {
+  onFailure(step: string, reason: string, cause?: FailedRequest): void {
     if (this.#flow.options.phase === "teardown") this.failure ??= { kind: "iteration_failed", step, reason };
-    else this.fail(step, reason);
+    else this.#stop({ kind: "iteration_failed", step, reason, ...(cause && this.#flow.kept(step, cause)) });
   }
 
   onMissingVariable(): void {

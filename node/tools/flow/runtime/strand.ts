@@ -8,6 +8,7 @@ import type { Cookies, Exchange, PreparedRequest } from "../../../protocols/cont
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import { type Sleeper, wakeInTurn } from "../../../timing/wake-ups.ts";
+import type { FailedRequest } from "./bound-flow.ts";
 import type { BoundRequest } from "./bound-request.ts";
 import type { Receiver } from "./checks/checks.ts";
 import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";
@@ -32,7 +33,7 @@ export interface Shared extends Controlled, Parent {
   openJar(): Cookies;
   store(slot: number, value: unknown): void;
   /** Called when a request has failed in a way that should fail the iteration, such as one listed in `failOn`. */
-  onFailure(step: string, reason: string): void;
+  onFailure(step: string, reason: string, cause?: FailedRequest): void;
   /** Called when a request was not sent because a variable has no value. */
   onMissingVariable(): void;
   onCutShort(endMs: number, isRefused: boolean): void;
@@ -48,6 +49,9 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   /** That request, if the cookies of its response must be stored here, because the driver has no jar for them. */
   #withoutJar: PreparedRequest | null = null;
   #isEvaluated = false;
+  /** Says why the evaluated request ends the iteration, if it does. */
+  #failure: string | null = null;
+  #request: PreparedRequest | null = null;
   /** True while `proceed` starts a request or fork. If that ends synchronously, `proceed` must not be called again. */
   #isStarting = false;
   #timer: NodeJS.Timeout | null = null;
@@ -131,12 +135,15 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
 
   onEvaluated(failure: string | null): void {
     this.#isEvaluated = true;
-    if (failure !== null) this.variables.onFailure(this.#awaited!.compiled.step.name, failure);
+    this.#failure = failure;
   }
 
   onDone(endMs: number, exchange?: Exchange): void {
     const { compiled } = this.#awaited!;
-    this.#awaited = null;
+    const request = this.#request!;
+    this.#awaited = this.#request = null;
+    if (this.#isEvaluated && this.#failure !== null)
+      this.variables.onFailure(compiled.step.name, this.#failure, exchange && { request, exchange });
     if (this.#withoutJar !== null) {
       const cookies = exchange?.values?.("set-cookie");
       if (cookies?.length) this.variables.openJar().store(siteUrlOf(this.#withoutJar), cookies);
@@ -178,6 +185,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     const mayBeSentBack = shared.isJarOfVu || this.#next < shared.instructions.length;
     this.#withoutJar = jar === undefined && compiled.usesCookies && mayBeSentBack ? request : null;
     this.#awaited = step;
+    this.#request = request;
     this.#isEvaluated = false;
     shared.session.send(operation, request, this, nowMs);
   }

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { parse } from "csv-parse/sync";
+import { Actor } from "../../../../node/common/actor.ts";
 import { md4 } from "../../../../node/tools/k6/runtime/crypto/md4.ts";
 import { ENCODING_MODULE } from "../../../../node/tools/k6/runtime/encoding.ts";
 import { CsvReader } from "../../../../node/tools/k6/runtime/experimental/csv-reader.ts";
@@ -100,10 +101,10 @@ it("a CSV parser takes its bounds as strings, and counts no malformed record", a
 it("VUs share the records of a CSV file, and none can change them", async () => {
   const bytes = new TextEncoder().encode('\uFEFFname;city\r\nada;"Oslo; NO"\r\n\r\n');
   const script = { sharedArrays: new Map(), source: { resources: { files: {} }, isInspected: true } };
-  const csv = createCsvModule((name, build) => sharedArray(script, name, build));
+  const csv = createCsvModule((name, build) => sharedArray({ script, initActor: new Actor() }, name, build));
   const read = () => csv.parse(new File("users.csv", bytes), { delimiter: ";", asObjects: true });
   const records = await read();
   assert.deepEqual(records, [{ name: "ada", city: "Oslo; NO" }]);
-  assert.equal(await read(), records);
+  assert.equal((await read())[0], records[0]);
   assert.throws(() => (records[0].name = "eve"), TypeError);
 });
