@@ -6,6 +6,8 @@ export interface RowSource {
   placeOf(row: number): { readonly file: string; readonly line: number };
   /** Returns the part of all iterations that this row gets if nothing is wrong. */
   shareOf(row: number): number;
+  /** True if the test's code picks the rows, so that one step may always have the same. */
+  readonly isPicked?: boolean;
 }
 
 export interface UsedRow {

@@ -14,7 +14,17 @@ export function draw(seed) {
   const instances = random.integer(cause === "instance" ? 2 : 1, 4);
   const vus = 12;
   const order = random.pick(isOpen ? ["sequence", "random"] : ["sequence", "random", "per-vu"]);
-  return {
+  // An outage at the start of a ramp meets only the first VU and its row.
+  const isRamp = cause === "none" && !isOpen && seed % 2 === 0;
+  const ramp = {
+    executor: "ramping-vus",
+    startVUs: 1,
+    stages: [
+      { duration: "4s", target: 1 },
+      { duration: `${SECONDS - 4}s`, target: vus },
+    ],
+  };
+  const run = {
     seed,
     cause,
     agents,
@@ -42,5 +52,7 @@ export function draw(seed) {
     outageAtS: random.next() < 0.3 ? random.integer(2, 9) : null,
     /** The last agent crashes, after it has had some failures. */
     crashes: agents >= 3 && cause === "none" && random.next() < 0.5,
+    outageS: 0.4,
   };
+  return isRamp ? { ...run, load: ramp, order: "per-vu", outageAtS: 0, outageS: 3, crashes: false } : run;
 }

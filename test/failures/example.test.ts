@@ -12,6 +12,7 @@ import { exampleOf } from "../../node/engine/session/example.ts";
 import { readCsv } from "../../node/loader/files/csv.ts";
 import { readJsonTable } from "../../node/loader/files/json-table.ts";
 import { MAX_EXCHANGE_LENGTH } from "../../node/metrics/series/example.ts";
+import { credentialsOfFiles } from "../../node/plan/credentials/sources.ts";
 import { lineOf } from "../../node/plan/syntax/row-lines.ts";
 import { SAMPLE_BYTES } from "../../node/protocols/http/limits.ts";
 import { exampleFromWire, exampleToWire } from "../../node/wire/examples.ts";
@@ -66,6 +67,23 @@ test("credentials are masked in a page's scripts and forms, and in a multipart b
       .join("") + "--b--";
   const { request, response } = described({ body: form("two words") }, answer(page("8R75PxwF0mMd")));
   assert.deepEqual([request.body.text, response.body.text], [form("***"), page("***")]);
+});
+
+test("credentials are masked in a GraphQL query, in a pair of JSON members, and after a cell of several lines", () => {
+  const bodyOf = (value) =>
+    JSON.stringify([{ query: `mutation { login(user: "ann", password: "${value}") }` }, { name: "password", value }]);
+  assert.equal(described({ body: bodyOf("two words") }).request.body.text, bodyOf("***"));
+  const table = 'user,address,api_token\nann,"1 Main St\nSpring""field",first-4f9a7c21\nbob,5" pipe,second-4f9a7c21\n';
+  assert.deepEqual(credentialsOfFiles(new Map([["a.csv", Buffer.from(table)]])).get("a.csv"), [
+    "first-4f9a7c21",
+    "second-4f9a7c21",
+  ]);
+});
+
+test("a request's body that was not seen is not taken for none", () => {
+  assert.deepEqual(described({ headers: ["content-length", "12"] }).request.body, { bytes: 12, omitted: "discarded" });
+  assert.deepEqual(described({ isObserved: true }).request.body, { omitted: "discarded" });
+  assert.equal(described({ headers: ["content-length", "0"], isObserved: true }).request.body, undefined);
 });
 
 test("no part of a credential shows where a body is cut", () => {

@@ -76,7 +76,10 @@ import { check } from "k6";
 import { SharedArray } from "k6/data";
 const users = new SharedArray("users", () => Array.from({ length: 20 }, (_, i) => ({ name: "u" + i })));
 const products = new SharedArray("products", () => Array.from({ length: 50 }, (_, i) => i));
-export const options = { vus: 4, iterations: 200 };
+export const options = { scenarios: {
+  all: { executor: "shared-iterations", vus: 4, iterations: 200 },
+  admin: { executor: "shared-iterations", vus: 4, iterations: 12, exec: "admin" } } };
+export const admin = () => void http.get("${origin}/report?name=" + users[0].name, { tags: { name: "report" } });
 export const setup = () => void http.get("${origin}/setup");
 export default function () {
   const k = exec.scenario.iterationInTest;
@@ -92,6 +95,7 @@ export default function () {
 
 function answerScript({ pathname, search }, number) {
   if (pathname === "/setup") return [502];
+  if (pathname === "/report") return [409];
   if (pathname === "/moved") return [302, { location: "/zipped" }];
   if (pathname === "/zipped") return [500, { "content-encoding": "gzip" }, gzipSync("it broke")];
   if (search === "?name=u7") return [403];
@@ -108,6 +112,7 @@ describe("the examples of real runs", { concurrency: 2 }, () => {
     const of = (part) => results.failures.find(({ reason }) => reason.includes(part));
     const exchangeOf = (part) => results.exchanges[of(part).examples[0].id];
     assert.deepEqual(of("Forbidden").common, { count: 10, row: { file: 'SharedArray "users"[7]', line: 0 } });
+    assert.equal(of("Conflict").common?.row, undefined, "every request of that step has the row");
     assert.deepEqual(of("is whole").common, { count: of("is whole").count, instance: "pod-1" });
     assert.equal(results.addresses.find(({ name }) => name === "pod-1").failedChecks, of("is whole").count);
     assert.deepEqual(

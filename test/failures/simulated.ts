@@ -121,7 +121,7 @@ function serve({ drawn: run, random, log, startMs }, { method, path, body: sent 
   };
   const isHit = pathname === "/order" && isPlanted[run.cause] && random.next() < run.strength;
   const atS = (thread.nowMs - startMs) / 1000;
-  const isOut = run.outageAtS !== null && atS >= run.outageAtS && atS < run.outageAtS + 0.4;
+  const isOut = run.outageAtS !== null && atS >= run.outageAtS && atS < run.outageAtS + run.outageS;
   const noise = isOut ? 504 : Number(Object.keys(run.noise).find((status) => random.next() < run.noise[status]));
   const status = noise || (isHit && !run.breaksBody ? 401 : 200);
   const id = `request-${log.length}`;

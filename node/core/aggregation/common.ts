@@ -11,6 +11,7 @@ import { BY_AGENT, BY_INSTANCE, type Failures, type Series } from "../../metrics
 import { keptTallies, NEARLY_ALL, type Spread, type Tally } from "../../metrics/series/spread.ts";
 import { isOfWarmUp } from "../../metrics/series/warm-up.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
+import { vusAt } from "../../plan/schedule/vu-time.ts";
 import type { MemberRecord } from "../records.ts";
 import type { Common } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -23,6 +24,12 @@ import { sum } from "./sums.ts";
 const MAX_CHANCE = 1e-4;
 /** A value is left out if it has this many times the requests of another that is named. */
 const MAX_RATIO = 1.5;
+
+/** The swarm time of the run's start, and the length of an interval of its time series. */
+export interface Clock {
+  readonly startAtMs: number;
+  readonly widthMs: number;
+}
 
 /** The failures of one step that have the same cause. */
 export interface Cause {
@@ -52,14 +59,13 @@ export function withOwnTallies(all: readonly Series[], { name, zone }: MemberRec
 
 export class CommonFinder {
   readonly #merged: Merged;
-  readonly #intervalOf: (atMs: number) => number;
+  readonly #clock: Clock;
   #agents: Sample[] | undefined;
   #instances: Sample[] | undefined;
 
-  /** `intervalOf` returns the interval of the time series for a swarm time. */
-  constructor(merged: Merged, intervalOf: (atMs: number) => number) {
+  constructor(merged: Merged, clock: Clock) {
     this.#merged = merged;
-    this.#intervalOf = intervalOf;
+    this.#clock = clock;
   }
 
   of(cause: Cause): Common | null {
@@ -83,16 +89,14 @@ export class CommonFinder {
   }
 
   /** Returns the part of the requests that the swarm's own figures give to a value, or 1 if they cannot tell. */
-  #shareOf({ kind, name, requests }: Tally, cause: Cause): number {
-    const { readings, scenarios } = this.#merged;
-    if (kind === "row") return 0;
-    if (kind === "vu") {
-      // With an arrival rate, a few VUs may run nearly all iterations.
-      const executors = scenarios.flatMap(({ scenario }) =>
-        cause.scenarios.has(scenario.name) ? scenario.executor : [],
-      );
-      const [executor] = executors;
-      return executors.length !== 1 || "curve" in executor! ? 1 : 1 / Math.max(1, plannedVus(executor!));
+  #shareOf({ kind, name, share, requests }: Tally, cause: Cause): number {
+    const { readings } = this.#merged;
+    if (kind === "vu" || kind === "row") {
+      const { planned, active } = this.#vusOf(cause);
+      if (kind === "vu") return 1 / active;
+      // A row that is about as common as a VU may be that VU's own, and is then as common as the VU was at that time.
+      const isOfOneVu = cause.spread.tallies.some((one) => one.kind === "vu" && one.count >= NEARLY_ALL * cause.count);
+      return isOfOneVu && MAX_RATIO * share >= 1 / planned ? 1 / active : 0;
     }
     if (kind === "instance") {
       const all = (this.#instances ??= samplesOf(readings, BY_INSTANCE, "instance", "origin"));
@@ -112,6 +116,30 @@ export class CommonFinder {
       "count",
     );
     return Math.max(ofScenario, ofStep === 0 ? 0 : Math.min(1, requests / ofStep));
+  }
+
+  /**
+   * Returns the most VUs of the cause's scenario, and their mean number while the failures happened. Both are 1 for an
+   * arrival rate, with which a few VUs may run nearly all iterations.
+   */
+  #vusOf({ scenarios, spread }: Cause): { planned: number; active: number } {
+    const own = this.#merged.scenarios.filter(({ scenario }) => scenarios.has(scenario.name));
+    if (own.length !== 1 || "curve" in own[0]!.scenario.executor) return { planned: 1, active: 1 };
+    const { executor, startTimeMs } = own[0]!.scenario;
+    const planned = Math.max(1, plannedVus(executor));
+    const [from, to] = [this.#intervalOf(spread.firstMs), this.#intervalOf(spread.lastMs)];
+    const vuMs = sum(this.#merged.intervals.map(({ index, vuMs = 0 }) => (index >= from && index <= to ? vuMs : 0)));
+    // Only VUs that run for a time have their time counted, and the others are all there from the start.
+    const mean = vuMs === 0 ? planned : vuMs / ((to - from + 1) * this.#clock.widthMs);
+    // That time is the sum of all scenarios, so the scenario's own ramp limits it.
+    const times = [spread.firstMs, (spread.firstMs + spread.lastMs) / 2, spread.lastMs];
+    const elapsed = times.map((atMs) => Math.max(0, atMs - this.#clock.startAtMs - startTimeMs));
+    const most = executor.kind === "ramping-vus" ? Math.max(...elapsed.map((ms) => vusAt(executor, ms))) : planned;
+    return { planned, active: Math.max(1, Math.min(most, Math.round(mean))) };
+  }
+
+  #intervalOf(atMs: number): number {
+    return Math.floor((atMs - this.#clock.startAtMs) / this.#clock.widthMs);
   }
 
   /** Compares the rates of requests while the failures happened, because nothing fails where nothing is sent. */

@@ -6,7 +6,7 @@ import { examplesIn } from "../../metrics/series/examples.ts";
 import type { Failures, Series } from "../../metrics/series/series.ts";
 import type { Members } from "../membership/members.ts";
 import type { Example as ShownExample, Failure, Summary } from "../summary-type.ts";
-import { CommonFinder } from "./common.ts";
+import { type Clock, CommonFinder } from "./common.ts";
 import type { Merged } from "./merge-reports.ts";
 
 export type EvidenceOf = (
@@ -15,12 +15,8 @@ export type EvidenceOf = (
   failures: Failures,
 ) => Pick<Failure, "firstAt" | "lastAt" | "examples" | "common">;
 
-export function evidenceIn(
-  merged: Merged,
-  members: Members,
-  clock: { startAtMs: number; widthMs: number },
-): EvidenceOf {
-  const finder = new CommonFinder(merged, (atMs) => Math.floor((atMs - clock.startAtMs) / clock.widthMs));
+export function evidenceIn(merged: Merged, members: Members, clock: Clock): EvidenceOf {
+  const finder = new CommonFinder(merged, clock);
   return (name, scenarios, { count, examples, spread }) => {
     const common = spread && finder.of({ name, scenarios, count, spread });
     return {

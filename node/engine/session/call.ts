@@ -186,7 +186,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const instance = exchange.peer ? instances?.of(request, exchange) : undefined;
     exchange.actor = this.#actor;
     exchange.instance = instance;
-    if (instance !== undefined) operation.servedBy(instance);
+    operation.noteParties(exchange);
     const isFailed = (exchange.isFailed = operation.record(request, exchange, this.#intendedMs));
     if (durationMs > this.#evidence.slowFromMs && (exchange.error === null || exchange.error === "timeout"))
       this.#evidence.addSlow(operation.name, durationMs, occurrenceOf(request, exchange, isFailed));

@@ -11,6 +11,7 @@ import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { exampleOf, type Occurrence } from "./example.ts";
+import type { Served } from "./served.ts";
 import { Votes } from "./votes.ts";
 
 /** What has changed is written this often. A thread that crashes loses that much of it. */
@@ -68,10 +69,10 @@ export class Evidence {
    * Notes a failure that has been counted in `slot`. If it returns true, the caller passes the failure to `addExample`.
    * `instanceShare` is the part of the step's requests that the instance has served, or 0 if that is not known.
    */
-  failed(slot: number, atMs: number, actor?: Actor, instance?: string, instanceShare = 0): boolean {
+  failed(slot: number, atMs: number, actor?: Actor, instance?: string, instanceShare = 0, served?: Served): boolean {
     const placed = this.#series.placed(slot);
     const cause = this.#latest?.slot === placed ? this.#latest : (this.#latest = this.#causeOf(placed));
-    cause.votes.add(atMs, actor, instance, instanceShare);
+    cause.votes.add(atMs, actor, instance, instanceShare, served);
     if (!cause.isChanged) this.#changed.push(cause);
     cause.isChanged = true;
     return cause.examples < MAX_EXAMPLES;

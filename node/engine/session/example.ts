@@ -7,6 +7,7 @@ import { type DataRow, type Example, MAX_ROWS, MAX_TEXT_LENGTH } from "../../met
 import { isCredential, MASK, maskUrl } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 import { sizeOf, startOf } from "../../protocols/contract/request-body.ts";
+import { METHODS_WITH_BODY } from "../../protocols/http/grammar.ts";
 import { SAMPLE_BYTES } from "../../protocols/http/limits.ts";
 import { maskerFor, type RunMask } from "./masking.ts";
 import { cutTo, textOf } from "./sample.ts";
@@ -112,9 +113,24 @@ function exchangeOf(occurrence: Occurrence, request: PreparedRequest, url: strin
     protocol,
     ...(url.length > MAX_TEXT_LENGTH && { url: short(url, MAX_URL_LENGTH)! }),
     ...(httpVersion && { httpVersion }),
-    request: messageOf({ headers: request.headers, start, bytes: requestBytes }, mask),
+    request: {
+      ...messageOf({ headers: request.headers, start, bytes: requestBytes }, mask),
+      ...unseenBodyOf(request, requestBytes),
+    },
     ...(response && { response: messageOf(response, mask) }),
   };
+}
+
+/** A package's own client and an iterator send a body that is not seen here. */
+function unseenBodyOf(
+  { method, headers, isObserved }: PreparedRequest,
+  seenBytes: number,
+): Pick<RecordedMessage, "body"> {
+  if (seenBytes > 0) return {};
+  const length = valueIn(headers, /^content-length$/);
+  if (length !== undefined) return Number(length) > 0 ? { body: { bytes: Number(length), omitted: "discarded" } } : {};
+  const isSent = valueIn(headers, /^transfer-encoding$/) !== undefined || (isObserved && METHODS_WITH_BODY.has(method));
+  return isSent ? { body: { omitted: "discarded" } } : {};
 }
 
 function messageOf(message: SeenResponse, mask: Mask): RecordedMessage {

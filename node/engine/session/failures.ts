@@ -138,7 +138,7 @@ export class StepFailures {
     if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
     const needsSample = this.#series.failure(slot) && this.#evidence.keepsSamples;
     const share = instance === undefined ? 0 : this.served.shareOf(instance);
-    if (this.#evidence.failed(slot, startMs, actor, instance?.name, share))
+    if (this.#evidence.failed(slot, startMs, actor, instance?.name, share, this.served))
       this.#evidence.addExample(occurrenceOf(request, exchange));
     return needsSample;
   }

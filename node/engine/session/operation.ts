@@ -12,7 +12,6 @@ import { TargetWatch, type WatchedEndpoint } from "../recording/target-watch.ts"
 import type { SessionContext } from "./context.ts";
 import type { Evaluation } from "./evaluation.ts";
 import type { StepFailures } from "./failures.ts";
-import type { Instance } from "./instances.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { NamedSeries } from "./named-series.ts";
 import type { ObservedStep } from "./observer.ts";
@@ -74,8 +73,10 @@ export class Operation implements ObservedStep {
     ));
   }
 
-  servedBy(instance: Instance): void {
-    this.failures.served.add(instance);
+  /** Counts who has sent and who has served a request, which its step's failures are compared with. */
+  noteParties({ instance, actor }: Exchange): void {
+    if (instance !== undefined) this.failures.served.add(instance);
+    if (actor !== undefined && actor.rows.length > 0) this.failures.served.addRows(actor.rows);
   }
 
   /** Returns the value that a request adds to `http_req_duration`. */

@@ -1,13 +1,19 @@
-// Counts a step's requests by the instance that has served them. A load balancer may send a step to only some of the
-// instances, and it is then no wonder that its failures come from those.
+// Counts a step's requests by the instance that has served them, and by their row. A load balancer may send a step to
+// only some instances, and a script may give it only some rows. It is then no wonder that its failures have those.
 
+import type { RowSource, UsedRow } from "../../common/actor.ts";
 import { MAX_SERIES } from "../../metrics/series/series.ts";
 import type { ServingInstance } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
 const byRecorder = new WeakMap<Recorder, Map<string, Served>>();
 
+/** Rows are counted by their index modulo this, which can only make a row seem more common than it is. */
+const ROW_COUNTERS = 64;
+
 export class Served {
+  /** The last counter of each source has the sum of the others. */
+  #rows: Map<RowSource, Float64Array> | null = null;
   readonly #counts: number[] = [];
   #total = 0;
 
@@ -25,8 +31,25 @@ export class Served {
     this.#total++;
   }
 
+  addRows(rows: readonly UsedRow[]): void {
+    for (const { source, row } of rows) {
+      if (source.isPicked !== true) continue;
+      const counts = (this.#rows ??= new Map()).getOrInsertComputed(source, newCounters);
+      counts[row % ROW_COUNTERS]!++;
+      counts[ROW_COUNTERS]!++;
+    }
+  }
+
+  /** Returns 0 for a row that is not counted. */
+  shareOfRow(source: RowSource, row: number): number {
+    const counts = this.#rows?.get(source);
+    return counts === undefined ? 0 : counts[row % ROW_COUNTERS]! / counts[ROW_COUNTERS]!;
+  }
+
   /** Returns 0 if all connections of this thread lead to one instance, since it then cannot tell how the step is spread. */
   shareOf({ index, hasSiblings }: ServingInstance): number {
     return hasSiblings ? (this.#counts[index] ?? 0) / Math.max(1, this.#total) : 0;
   }
 }
+
+const newCounters = (): Float64Array => new Float64Array(ROW_COUNTERS + 1);

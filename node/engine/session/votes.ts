@@ -7,6 +7,7 @@ import type { Actor, RowSource } from "../../common/actor.ts";
 import { MAX_ROWS, MAX_TEXT_LENGTH } from "../../metrics/series/example.ts";
 import { keptTallies, type Spread, type Tally, type TallyKind } from "../../metrics/series/spread.ts";
 import { dataRowOf } from "./example.ts";
+import type { Served } from "./served.ts";
 
 class Vote<T> {
   value: T | undefined = undefined;
@@ -34,12 +35,20 @@ export class Votes {
   #lastMs = Number.NEGATIVE_INFINITY;
   #iterations = 0;
   #actor: Actor | undefined;
+  #served: Served | undefined;
   readonly #vu = new Vote<number>();
   readonly #instance = new Vote<string>();
   #instanceShare = 0;
   readonly #rows = new Map<RowSource, Vote<number>>();
 
-  add(atMs: number, actor: Actor | undefined, instance: string | undefined, instanceShare: number): void {
+  add(
+    atMs: number,
+    actor: Actor | undefined,
+    instance: string | undefined,
+    instanceShare: number,
+    served?: Served,
+  ): void {
+    this.#served = served;
     if (atMs < this.#firstMs) this.#firstMs = atMs;
     if (atMs > this.#lastMs) this.#lastMs = atMs;
     if (actor === undefined || actor !== this.#actor) this.#iterations++;
@@ -59,7 +68,13 @@ export class Votes {
       tallyOf("instance", this.#instance.value ?? "", 0, this.#instance.count, this.#instanceShare),
       ...Array.from(this.#rows, ([source, { value, count }]) => {
         const { file, line } = dataRowOf({ source, row: value! });
-        return tallyOf("row", file, line, count, source.shareOf(value!));
+        return tallyOf(
+          "row",
+          file,
+          line,
+          count,
+          Math.max(source.shareOf(value!), this.#served?.shareOfRow(source, value!) ?? 0),
+        );
       }),
     ].filter(({ count }) => count > 0);
     const [firstMs, lastMs] = [Math.round(swarmOf(this.#firstMs)), Math.round(swarmOf(this.#lastMs))];

@@ -10,8 +10,10 @@ const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
 const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
 const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
 const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;
-/** Matches a name without quotes and a text in quotes, as in a page's script or in an attribute. */
-const ASSIGNMENT = /(?<![\w$"'.-])([\w$.-]{1,100})([ \t]{0,9}[:=][ \t]{0,9})(["'])((?:(?!\3)[^\n])+)/g;
+/** Matches a name without quotes and a text in quotes, as in a page's script, an attribute or a GraphQL query in JSON. */
+const ASSIGNMENT = /(?<![\w$"'.-])([\w$.-]{1,100})([ \t]{0,9}[:=][ \t]{0,9})(\\?["'])((?:(?!\3)[^\n])+)/g;
+/** Matches an object of JSON that has a name and a value as two members. */
+const PAIR = /("(?:name|key)"\s{0,9}:\s{0,9}"([\w.-]{1,100})"\s{0,9},\s{0,99}"value"\s{0,9}:\s{0,9}")(?:[^"\\]|\\.)+/gi;
 /** Matches a form's field or a `meta` element, which have their name and their value in two attributes. */
 const NAMED_ELEMENT = /<(?:input|meta)\s[^<>]*/gi;
 const NAME_ATTRIBUTE = /\sname\s*=\s*["']?([^\s"']{1,100})/i;
@@ -20,7 +22,7 @@ const VALUE_ATTRIBUTE = /(\s(?:value|content)\s*=\s*["']?)[^\s"']+/i;
 const FORM_PART = /(form-data; name="([^"\r\n]{1,100})"[^\r\n]*(?:\r\n[^\r\n]+){0,5}\r\n\r\n)((?:(?!\r\n--)[^])+)/gi;
 
 export function maskShapes(text: string): string {
-  return maskText(maskMarkup(maskMembers(text)))
+  return maskText(maskMembers(maskMarkup(text)))
     .replace(JWT, MASK)
     .replace(AFTER_SCHEME, `$1$2${MASK}`)
     .replace(HEADER_LINE, (line, name, colon, value) => (isCredential(name, value) ? name + colon + MASK : line))
@@ -51,6 +53,7 @@ function maskMarkup(text: string): string {
     .replace(NAMED_ELEMENT, (tag) =>
       isCredentialName(NAME_ATTRIBUTE.exec(tag)?.[1] ?? "") ? tag.replace(VALUE_ATTRIBUTE, `$1${MASK}`) : tag,
     )
+    .replace(PAIR, (all, head, name) => (isCredentialName(name) ? head + MASK : all))
     .replace(FORM_PART, (all, head, name) => (isCredentialName(name) ? head + MASK : all));
 }
 

@@ -100,8 +100,11 @@ function addTable(found: Found, bytes: Uint8Array, header: string | undefined): 
     line.includes('"')
       ? Array.from(line.matchAll(cell), ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain!)
       : line.split(separator).map((each) => each.trim());
+  // A cell in quotes may span lines. If its row were split there, the following columns would be taken for others.
+  const quoted = `(?<![^${separator}\\r\\n]) *"[^"]*(?:""[^"]*)*"(?= *(?:[${separator}\\r\\n]|$))`;
+  const record = new RegExp(`(?:${quoted}|[^${separator}\\r\\n]+|[${separator}])+`, "g");
   const rowsIn = (maxBytes: number) =>
-    linesOf(bytes, maxBytes)
+    linesOf(bytes, maxBytes, record)
       .drop(header ? 0 : 1)
       .map(cellsOf);
   found.addRows(header ? header.split(/[,;\t|]/) : cellsOf(first), rowsIn(MAX_FILE_BYTES), rowsIn(PREVIEW_BYTES));
@@ -126,8 +129,8 @@ function textOf(bytes: Uint8Array, maxBytes = MAX_FILE_BYTES): string {
 }
 
 /** The file is decoded only once its first line is asked for. */
-function* linesOf(bytes: Uint8Array, maxBytes: number): Generator<string> {
-  for (const [line] of textOf(bytes, maxBytes).matchAll(/[^\r\n]+/g)) yield line;
+function* linesOf(bytes: Uint8Array, maxBytes: number, pattern = /[^\r\n]+/g): Generator<string> {
+  for (const [line] of textOf(bytes, maxBytes).matchAll(pattern)) yield line;
 }
 
 const parsed = (json: string): unknown => orElse(() => JSON.parse(json), null);

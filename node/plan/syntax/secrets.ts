@@ -8,7 +8,7 @@ export const MASK = "***";
 const LAST_WORD = /^(?:key|pass|pw|pwd|pin|sig|auth|jwt|bearer|session|sid|otp|totp|hmac|assertion|csrf|xsrf)$/;
 /** These endings name a credential even if the words are run together, as in `accesstoken` or `JSESSIONID`. */
 const ENDING =
-  /(?:token|secret|signature|authorization|authentication|cookie|credentials?|pass(?:word|wd|phrase|code)|sess(?:ion)?id|(?:api|app|access|auth|client|license|private|secret|session|subscription)key(?:id)?|authcode)$/;
+  /(?:token|secret|signature|authorization|authentication|cookie|credentials?|pass(?:word|wd|phrase|code)|sess(?:ion)?id|(?:api|app|access|auth|client|license|private|secret|session|subscription)key(?:id)?|authcode|samlresponse)$/;
 const ANY_WORD = /^(?:secret|password|passwd)$/;
 /** Names that end in "key" or "token" but only select data and grant no access, so they are not masked. */
 const HARMLESS = /(?:sort|partition|primary|foreign|row|cache|idempotency|public)key$|(?:page|next|continuation)token$/;

@@ -1,6 +1,6 @@
 // Says why a run has failed: its baselines, and its failed requests, calls and checks.
 
-import type { Baseline, Regression, Summary } from "../../core/summary-type.ts";
+import type { Failure, Baseline, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, figureName, sizeText } from "../change-view.ts";
 import { commonClause } from "../examples.ts";
 import { causeOf, timesText } from "../failures.ts";
@@ -66,7 +66,10 @@ export function failedRequests(summary: Summary): Reason[] {
     const isOfAgents = periodsOf(summary).some(({ kind }) => kind === "unreachable");
     return plain(`${isOfAgents ? `${share} timed out` : `the target did not answer ${share}`}${shared}`);
   }
-  const first = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
+  const ofRequests = failures.filter(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
+  const inAllSteps = (one: Failure): number =>
+    withSameCause(one, ofRequests).reduce((sum, { count }) => sum + count, 0);
+  const [first] = ofRequests.sort((a, b) => inAllSteps(b) - inAllSteps(a));
   const top = first && rootOf(first, failures);
   const shared = commonClause(withSameCause(top, failures));
   if (top?.kind === "missing_capture") {

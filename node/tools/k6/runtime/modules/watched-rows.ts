@@ -9,6 +9,7 @@ const COUNTERS = 4096;
 
 /** A script may read its rows in any order, or always the same one, so their shares are counted. */
 class CountedRows implements RowSource {
+  readonly isPicked = true;
   readonly #name: string;
   readonly #counts = new Float64Array(COUNTERS);
   #total = 0;
