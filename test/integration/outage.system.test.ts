@@ -67,7 +67,7 @@ async function check(test, name = "") {
     new RegExp(`^running [^;]*  the target (has not answered|did not answer)${times}, starting at \\d+s`, "m"),
   );
   assert.match(output, new RegExp(`^PASSED: the default thresholds held; the target did not answer${times}`, "m"));
-  assert.match(output, /What happened\s+target +no answer from \d+s to \d+s/);
+  assert.match(output, new RegExp(`What happened\\s+target +no answer${name && ` on${name}`} from \\d+s to \\d+s`));
   assert.match(page, /<rect class="band purple"/);
 }
 

@@ -4,6 +4,7 @@
 // each endpoint, class and second would be too many in a run of hours. So an endpoint's stretches of time widen with the
 // run's age, and `PER_SECOND.answered`, which all endpoints share, says in which seconds of a stretch a class occurred.
 
+import { bucketOf, PROMETHEUS_OFFSET } from "../sketch.ts";
 import { INTERNAL_PREFIX, type Series, type SeriesKey, type Trend } from "./series.ts";
 import { TREND_BUCKET_OF_ONE, trendValueOf } from "./trend.ts";
 
@@ -16,10 +17,12 @@ const [TIMES_THE_USUAL, MIN_EXCESS_MS] = [4, 250];
 /** The first two pages have a stretch for each slot of per-second.ts. On each later page they are twice as wide. */
 const STRETCHES_PER_PAGE = 32;
 const MAX_PAGE = 12;
+/** A class has 32 buckets of a sketch, whose table is faster than a logarithm. */
+const FROM_BUCKET = PROMETHEUS_OFFSET - 0.5;
 
 /** `dither` must spread evenly from 0 to 1. The mean class of equal durations is then exact, although classes are wide. */
 export const classOf = (ms: number, dither: number): number =>
-  ms > 1 ? Math.min(CLASSES - 1, Math.floor(2 * Math.log2(ms) + dither)) : 0;
+  ms > 1 ? Math.min(CLASSES - 1, ((bucketOf(ms) + FROM_BUCKET) / 32 + dither) | 0) : 0;
 export const msOf = (timeClass: number): number => 2 ** (timeClass / 2);
 export const slowFromMs = (usualMs: number): number => Math.max(TIMES_THE_USUAL * usualMs, usualMs + MIN_EXCESS_MS);
 
