@@ -45,6 +45,8 @@ export function sightingSettingsOf({ samples, warmUpMs = 0 }: Plan): object {
   return {
     keepsSamples: samples !== false,
     warmUpMs,
+    // This close to the end of the warm-up, the agent may judge a batch otherwise, so each batch has examples of its own.
+    warmUpDoubtMs: 600,
     examples: MAX_EXAMPLES,
     // The causes beyond a recorder's limits are counted as one, which needs its examples too.
     causes: MAX_REASONS + MAX_EXAMPLES,

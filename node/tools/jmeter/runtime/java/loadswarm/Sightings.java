@@ -74,6 +74,10 @@ final class Sightings {
     }
     batchAtMs = Link.nowMs();
     usedSpares = 0;
+    if (Math.abs(batchAtMs - warmUntilMs) < settings.get("warmUpDoubtMs").asDouble()) {
+      described.clear();
+      Arrays.fill(causes, 0);
+    }
     return all;
   }
 

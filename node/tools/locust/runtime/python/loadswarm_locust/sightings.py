@@ -32,8 +32,8 @@ class Sightings:
         self._header = backend_header
         #: Returns the number and the iteration of the user to which a greenlet belongs.
         self.actor_of: Callable[[Any], Any] = lambda _greenlet: (None, None)
-        self._begin_batch()
         self._warm_until_ms = -math.inf
+        self._begin_batch()
         self.forget()
 
     def forget(self) -> None:
@@ -50,6 +50,8 @@ class Sightings:
     def _begin_batch(self) -> None:
         self._batch_at_ms, self._batch_at_epoch = 1000 * time.monotonic(), time.time()
         self._spares = self._settings["spares"]
+        if abs(self._batch_at_ms - self._warm_until_ms) < self._settings["warmUpDoubtMs"]:
+            self._described, self._causes = {}, [0, 0]
 
     def begin_run(self, start_ms: float) -> None:
         if self._settings["warmUpMs"]:
