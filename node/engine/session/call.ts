@@ -56,8 +56,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   #operation: Operation | null = null;
   #request: PreparedRequest | null = null;
   #caller: Caller | null = null;
-  /** A package's request can outlast the iteration that has sent it. */
-  #actor: Actor | undefined = undefined;
+  /** This is set only for a package's request, which can outlast the iteration that has sent it. */
+  #packageActor: Actor | undefined = undefined;
   /** Latency is measured from this time. It is NaN if the request has no scheduled time. */
   #intendedMs = Number.NaN;
   /** This is true while the driver has the request. */
@@ -87,6 +87,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     return this.#caller;
   }
 
+  get #actor(): Actor | undefined {
+    return this.#packageActor ?? this.#owner.actor;
+  }
+
   get vu(): number {
     return this.#owner.vu;
   }
@@ -105,7 +109,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const isTraced = tracer !== undefined && operation.isTraced && request.isObserved !== true;
     const sent = isTraced ? tracer.traced(request) : request;
     this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false };
-    this.#actor = this.#owner.actor;
+    this.#packageActor = caller.driver && this.#owner.actor;
     this.#caller = caller;
     this.#intendedMs = intendedMs;
     this.#first = null;
@@ -179,7 +183,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const request = this.#request!;
     const { instances, intervalOf } = this.#context;
     const tracer = operation.isTraced ? this.#context.tracer : undefined;
-    const durationMs = (exchange.durationMs = operation.durationOf(exchange));
+    const durationMs = operation.durationOf(exchange);
     this.#delays.onExchange(exchange, durationMs);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     if (tracer !== undefined) exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;

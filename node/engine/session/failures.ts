@@ -51,6 +51,8 @@ export class StepFailures {
   #latestReason = "";
   #latestSlot = 0;
   readonly served: Served;
+  /** The step's operation, whose duration of a request an example must agree with. */
+  timing: { durationOf(exchange: Exchange): number } | null = null;
 
   /** `isReserved` is false if `name` does not come from the plan, as with the URL of a script's request. */
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
@@ -139,7 +141,7 @@ export class StepFailures {
     const needsSample = this.#series.failure(slot) && this.#evidence.keepsSamples;
     const share = instance === undefined ? 0 : this.served.shareOf(instance);
     if (this.#evidence.failed(slot, startMs, actor, instance?.name, share, this.served))
-      this.#evidence.addExample(occurrenceOf(request, exchange));
+      this.#evidence.addExample({ ...occurrenceOf(request, exchange), durationMs: this.timing?.durationOf(exchange) });
     return needsSample;
   }
 

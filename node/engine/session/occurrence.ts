@@ -20,7 +20,7 @@ export function occurrenceOf(given: PreparedRequest, exchange: Exchange, hasFail
   return {
     atMs: startMs,
     status,
-    durationMs: exchange.durationMs || endMs - startMs,
+    durationMs: endMs - startMs,
     actor: actor && { ...actor },
     address: peer?.address ? addressOf(peer.address, peer) : undefined,
     instance: instance?.isNamedByHeader ? instance.name : undefined,

@@ -59,6 +59,7 @@ export class Operation implements ObservedStep {
     this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0 || evaluation.watchesOutcome === true;
     this.context = context;
     this.failures = failures;
+    failures.timing ??= this;
     this.tags = tags;
   }
 

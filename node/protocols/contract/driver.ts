@@ -145,8 +145,6 @@ export interface Exchange {
   /** The caller also sets who has sent the request, and which instance of the target has served it. */
   actor?: Actor | undefined;
   instance?: ServingInstance | undefined;
-  /** The caller sets this to what the request adds to `http_req_duration`. */
-  durationMs?: number;
   /** The caller sets these when it has counted the request as failed, and one of its checks as its instance's. */
   isFailed?: boolean;
   hasFailedCheck?: boolean;

@@ -35,7 +35,6 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   traceId: string | undefined = undefined;
   actor: Exchange["actor"] = undefined;
   instance: Exchange["instance"] = undefined;
-  durationMs = Number.NaN;
   isFailed = false;
   bytesReceived = 0;
   bodyBytes = 0;

@@ -30,14 +30,8 @@ export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
 
 const UNREAD = Symbol("unread");
 
-/** The latest part of a body that a script has read, and its response, for a check such as `check(response.json(), …)`. */
-let lastPart: unknown;
+/** The response of which a script has last read the body, for a check such as `check(response.json(), …)`. */
 let lastRead: Response | null = null;
-
-function taken(response: Response, part: unknown): unknown {
-  lastRead = response;
-  return (lastPart = part);
-}
 
 /** Returns the getter that reading a property would call, if any. */
 const getterOf: (object: object, name: string) => unknown = Function.prototype.call.bind(
@@ -142,6 +136,7 @@ export class Response extends LazyFields {
   #headers: unknown = UNREAD;
   #timings: unknown = UNREAD;
   #request: unknown = UNREAD;
+  #lastPart: unknown = UNREAD;
 
   constructor(transfer: Transfer | null, failure: Failure | null, navigate: Navigate) {
     super();
@@ -201,7 +196,7 @@ export class Response extends LazyFields {
   static explainFailedCheck(value: unknown, name: string, { session }: Vu): boolean {
     const isObject = typeof value === "object" && value !== null;
     const isOwn = lastRead !== null && lastRead.#transfer?.exchange?.actor === session?.actor;
-    const isPart = isOwn && (isObject || typeof value === "string") && value === lastPart;
+    const isPart = isOwn && (isObject || typeof value === "string") && value === lastRead!.#lastPart;
     const response = isObject && #transfer in value ? value : isPart ? lastRead : null;
     if (response === null) return false;
     const answer = response.#answer();
@@ -214,11 +209,16 @@ export class Response extends LazyFields {
     return true;
   }
 
+  static #taken(response: Response, part: unknown): unknown {
+    if (lastRead !== response) lastRead = response;
+    return (response.#lastPart = part);
+  }
+
   get body(): unknown {
-    if (this.#body !== UNREAD) return taken(this, this.#body);
+    if (this.#body !== UNREAD) return Response.#taken(this, this.#body);
     const answer = this.#answer();
     this.#body = answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#content, this.#transfer!.request);
-    return taken(this, this.#body);
+    return Response.#taken(this, this.#body);
   }
 
   set body(value: unknown) {
@@ -258,10 +258,10 @@ export class Response extends LazyFields {
 
   /** As in k6, all calls without a selector share one document, and a selector gives a new value from the body. */
   json(selector?: unknown): unknown {
-    if (selector !== undefined) return taken(this, this.#select(String(selector)));
+    if (selector !== undefined) return Response.#taken(this, this.#select(String(selector)));
     if (this.#jsonBody?.document) this.#json = this.#jsonBody.document.whole();
     if (this.#json === UNREAD) this.#json = documentOf(this.#text("JSON"), true);
-    return taken(this, this.#json);
+    return Response.#taken(this, this.#json);
   }
 
   html(selector?: unknown): Selection {
