@@ -25,6 +25,37 @@ for (const seed of seedsOf("1-60", "1-600"))
 
 const STEADY = { seed: 2, healthy: "nothing", agents: 3, isOpen: true, size: 20, causes: [] };
 
+const kindsOf = (run) => simulate({ ...STEADY, ...run })[0].timeline.map(({ kind }) => kind);
+const arrivals = (startRate, target) => ({
+  executor: "ramping-arrival-rate",
+  startRate,
+  stages: [{ duration: "44s", target }],
+});
+const vus = (startVUs, target) => ({ executor: "ramping-vus", startVUs, stages: [{ duration: "44s", target }] });
+const risingInOdd = ({ scenario, nowS }) => (scenario === "odd" ? 45 + 5 * nowS : 10);
+
+it("a small scenario that ramps beside a large steady one is no steady rise", () => {
+  for (const load of [arrivals, vus])
+    assert.deepEqual(kindsOf({ scenarios: { main: load(80, 80), odd: load(1, 6) }, waitMs: risingInOdd }), []);
+});
+
+it("a rise is steady beside a ramp against another server, but not against its own", () => {
+  for (const load of [arrivals, vus]) {
+    const run = { scenarios: { main: load(1, 12), odd: load(8, 8) }, waitMs: risingInOdd };
+    assert.deepEqual(kindsOf({ ...run, origins: { main: "http://127.0.0.1:2" } }), ["slowing"]);
+    assert.deepEqual(kindsOf(run), []);
+  }
+});
+
+it("the slow answers of one agent blame it only if it has several VUs, and missing responses always do", () => {
+  // The first agent gets one of three VUs.
+  const waitMs = ({ agent, nowS }) => (agent === 0 && nowS > 8 && nowS < 22 ? 1500 : 10);
+  assert.ok(!kindsOf({ isOpen: false, size: 3, waitMs }).includes("unreachable"));
+  assert.deepEqual(kindsOf({ isOpen: false, size: 12, waitMs }), ["unreachable"]);
+  const causes = [{ what: "rejected", agent: 0, atS: 8, forS: 14 }];
+  assert.deepEqual(kindsOf({ isOpen: false, size: 3, causes }), ["unreachable"]);
+});
+
 it("a swarm that has lost its majority names both the lost agents and the missing quorum", () => {
   const causes = [0, 1].map((agent) => ({ what: "killed", agent, atS: 20, forS: 7 }));
   const [{ timeline, outcome }] = simulate({ ...STEADY, causes }, 90);

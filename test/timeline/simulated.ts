@@ -21,11 +21,15 @@ const EVALUATION = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 
 
 /**
  * Returns the summaries of all agents that are left. It sets `name` on each cause that hits an agent. If the run has a
- * `log`, the target adds each request to it.
+ * `log`, the target adds each request to it. `scenarios`, `origins` and `waitMs` replace the drawn load, the server of
+ * each scenario and the target's times.
  */
 export function simulate(run, seconds = SECONDS) {
   const random = new Random(run.seed);
-  const answer = (path, nowS, scenario) => answerOf(run, path, nowS, random, scenario);
+  const answer = (path, nowS, scenario, agent) => ({
+    ...answerOf(run, path, nowS, random, scenario),
+    ...(run.waitMs && { waitMs: run.waitMs({ path, nowS, scenario, agent }) }),
+  });
   const stage = { run, random, startMs: Infinity, answer };
   const threading = { threads: 1 + (run.seed % 2), iterationMs: [], runnerOf: (...args) => runnerOf(stage, ...args) };
   const world = new World(run.seed, { threading });
@@ -37,16 +41,21 @@ export function simulate(run, seconds = SECONDS) {
 }
 
 function planOf(run) {
-  const scenarios = Object.entries(scenariosOf(run)).map(([name, load]) => [
+  const scenarios = Object.entries(run.scenarios ?? scenariosOf(run)).map(([name, load]) => [
     name,
-    { ...load, flow: flowOf(run, name).paths.map((get) => ({ get })) },
+    { ...load, flow: flowOf(run, name).paths.map((path) => ({ get: (run.origins?.[name] ?? "") + path })) },
   ]);
   const thresholds = run.thresholds ?? {
     http_req_failed: ["rate<0.02"],
     ...(run.healthy === "nothing" && { http_req_duration: ["p(95)<300"] }),
   };
   const parsed = parsePlan(
-    JSON.stringify({ name: "p", target: ORIGIN, scenarios: Object.fromEntries(scenarios), thresholds }),
+    JSON.stringify({
+      name: "p",
+      target: [ORIGIN, ...Object.values(run.origins ?? {})],
+      scenarios: Object.fromEntries(scenarios),
+      thresholds,
+    }),
   );
   if (parsed.plan === undefined) throw new Error(JSON.stringify(parsed));
   return parsed.plan;
@@ -78,7 +87,8 @@ function runnerOf(stage, thread, ofThread, agent) {
     };
     const next = () => {
       if (step === paths.length) return later(() => end("complete"), random.between(...thinkMs));
-      const request = { method: "GET", origin: ORIGIN, path: paths[step], headers: [], body: null, scenario };
+      const origin = run.origins?.[scenario] ?? ORIGIN;
+      const request = { method: "GET", origin, path: paths[step], headers: [], body: null, scenario };
       session.send(operations[step++], request, { onDone: next }, monotonicMs());
     };
     const begin = (intendedMs, startMs) => {

@@ -93,7 +93,7 @@ function send({ run, answer, random, startMs: zeroMs }, thread, later, { path, a
   const frozenS = (untilS) =>
     freeze ? Math.max(0, Math.min(untilS, freeze.atS + freeze.forS) - Math.max(sentS, freeze.atS)) : 0;
   const after = (ms) => (frozenS(sentS + ms / 1000) > 0 ? sentS + ms / 1000 + frozenS(Infinity) : sentS + ms / 1000);
-  const { status, waitMs: ownMs, bodyMs, body, isStream = false } = answer(path, sentS, scenario);
+  const { status, waitMs: ownMs, bodyMs, body, isStream = false } = answer(path, sentS, scenario, agent);
   const waitMs = ownMs + resentMs;
   const isUnsent = run.causes.some((one) => one.cutsTarget && one.agent % run.agents === agent && isActive(one, sentS));
   const headS = isUnsent ? Infinity : after(waitMs);

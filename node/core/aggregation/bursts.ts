@@ -13,6 +13,7 @@ const MAX_GAP_MS = 2000;
 /** A burst has at least this many events, and this share of the requests. Less shows only in the list of failures. */
 const MIN_EVENTS = 5;
 const MIN_SHARE = 0.02;
+const MIN_EVENTS_OF_PEAK = 3;
 /** Its odds of an event are this many times those of the quietest part. */
 const TIMES_THE_QUIETEST = 3;
 /** A cut needs this G-statistic, and more in a long run, which has more places to try. Chance reaches it in under 1 of 1,000 runs. */
@@ -22,6 +23,11 @@ export interface Tally {
   readonly events: number;
   readonly requests: number;
 }
+
+export const without = (all: Tally, own: Tally): Tally => ({
+  events: all.events - own.events,
+  requests: all.requests - own.requests,
+});
 
 export interface Burst extends Tally {
   readonly fromMs: number;
@@ -49,20 +55,37 @@ export function burstsOf(
     evidenceOf(totals.in(part), totals.in(quietest)) >= MIN_EVIDENCE;
   const isBurst = (part: Part): boolean =>
     totals.eventsIn(part) >= minShare * totals.requestsIn(part) && (isNeverUsual || standsOut(part));
-  const joined: { first: number; last: number }[] = [];
-  for (const { from, until } of parts.filter(isBurst)) {
-    const own = events.slice(from, until);
-    const [first, last] = [from + own.findIndex(Boolean), from + own.findLastIndex(Boolean)];
-    const before = joined.at(-1);
-    if (before !== undefined && startMsOf(first) - startMsOf(before.last + 1) < MAX_GAP_MS) before.last = last;
-    else joined.push({ first, last });
-  }
-  return joined.map(({ first, last }) => burstOf(first, last, totals)).filter((one) => one.events >= MIN_EVENTS);
+  return joined(parts.filter(isBurst), events, totals).filter((one) => one.events >= MIN_EVENTS);
 }
 
-/** Returns true if chance cannot explain the events of `own`, which may lie anywhere among the requests of `others`. */
-export function isUnusual(own: Tally, others: Tally): boolean {
-  const needed = MIN_EVIDENCE + 2 * Math.log(own.requests + others.requests);
+/** Returns all times in which the share of events is high, also those that chance can explain if each is taken alone. */
+export function peaksOf(events: readonly number[], requests: readonly number[], minShare: number): Burst[] {
+  const share = Math.max(minShare, sum(events) / sum(requests));
+  const parts: Part[] = [];
+  for (let from = 0; from < events.length; from++)
+    if (events[from]! > 0 && events[from]! >= share * requests[from]!) parts.push({ from, until: from + 1 });
+  return joined(parts, events, new Totals(events, requests)).filter((one) => one.events >= MIN_EVENTS_OF_PEAK);
+}
+
+/** Joins the parts that lie close together, without their outer slots that have no events. */
+function joined(parts: readonly Part[], events: readonly number[], totals: Totals): Burst[] {
+  const all: { first: number; last: number }[] = [];
+  for (const { from, until } of parts) {
+    const own = events.slice(from, until);
+    const [first, last] = [from + own.findIndex(Boolean), from + own.findLastIndex(Boolean)];
+    const before = all.at(-1);
+    if (before !== undefined && startMsOf(first) - startMsOf(before.last + 1) < MAX_GAP_MS) before.last = last;
+    else all.push({ first, last });
+  }
+  return all.map(({ first, last }) => burstOf(first, last, totals));
+}
+
+/**
+ * Returns true if chance cannot explain the events of `own`, which may lie anywhere among the requests of `others`.
+ * `logChoices` is the logarithm of the number of further ways in which `own` could have been picked.
+ */
+export function isUnusual(own: Tally, others: Tally, logChoices = 0): boolean {
+  const needed = MIN_EVIDENCE + 2 * (Math.log(own.requests + others.requests) + logChoices);
   const isMore = own.events * others.requests > others.events * own.requests;
   return own.events >= MIN_EVENTS && isMore && evidenceOf(own, others) >= needed;
 }
@@ -122,8 +145,7 @@ class Totals {
 
   /** Compares `inner` with the rest of `outer`. */
   evidenceFor(inner: Part, outer: Part): number {
-    const [own, all] = [this.in(inner), this.in(outer)];
-    return evidenceOf(own, { events: all.events - own.events, requests: all.requests - own.requests });
+    return evidenceOf(this.in(inner), without(this.in(outer), this.in(inner)));
   }
 }
 
@@ -133,7 +155,7 @@ function evidenceOf(a: Tally, b: Tally): number {
   return 2 * (likelihood(a) + likelihood(b) - likelihood(both));
 }
 
-function likelihood({ events, requests }: Tally): number {
+export function likelihood({ events, requests }: Tally): number {
   const term = (count: number): number => (count > 0 ? count * Math.log(count / requests) : 0);
   return term(events) + term(requests - events);
 }

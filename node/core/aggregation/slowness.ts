@@ -2,8 +2,8 @@
 
 import { CLASSES, medianClassOf, msOf, rowOf, slowFromMs, type Stretch } from "../../metrics/series/answer-times.ts";
 import { slotAt, startMsOf } from "../../metrics/series/per-second.ts";
-import { type Burst, burstsOf, isUnusual, type Tally } from "./bursts.ts";
-import { lengthOf, overlap, type Span, sumIn } from "./found-period.ts";
+import { type Burst, burstsOf, isUnusual, likelihood, peaksOf, type Tally, without } from "./bursts.ts";
+import { isMostlyIn, lengthOf, overlap, slotsOf, type Span, spanOf, sumIn } from "./found-period.ts";
 import { sum } from "./sums.ts";
 
 /** A shorter time of slow answers shows in the percentiles, unless it recurs this often with pauses of at most this. */
@@ -18,14 +18,20 @@ const [MIN_FACTOR, MIN_RISE_MS, MIN_RISING_INTERVALS, MAX_OF_TWO_STEPS] = [2, 50
 /** A load that has grown by less than this factor has stayed the same. */
 const SAME_LOAD = 1.1;
 
-/** What all endpoints of a run share. */
+/** A measure of load, which chance or rounding may have moved by `doubt`. */
+export interface Load {
+  readonly value: number;
+  readonly doubt?: number;
+}
+
+/** What else happened in the run. */
 export interface Surroundings {
   /** Returns the counts of each slot for a key of `PER_SECOND.answered`. */
   readonly rows: (key: string) => readonly number[];
   /** The results are complete until this time, but for the requests that were in flight then. */
   readonly knownUntilMs: number;
-  /** Returns measures of the load that was asked for in a time, such as its VUs and its arrivals. */
-  loadIn(span: Span): readonly number[];
+  /** Returns measures of the load on the endpoint and on its server in a time. None of them may grow in a steady rise. */
+  loadIn(span: Span): readonly Load[];
   /** The load is known in intervals of this length, so it takes several to show that it has stayed the same. */
   readonly widthMs: number;
 }
@@ -100,9 +106,8 @@ function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[
   return windows;
 }
 
-/** The measures of a steady load may differ by one. */
-const hasRisen = (from: readonly number[], to: readonly number[]): boolean =>
-  to.some((load, i) => load > SAME_LOAD * from[i]! + 1);
+const hasRisen = (from: readonly Load[], to: readonly Load[]): boolean =>
+  to.some(({ value, doubt = 0 }, i) => value - doubt > SAME_LOAD * from[i]!.value + (from[i]!.doubt ?? 0));
 
 /** More load may take longer on a healthy target, so a rise counts only from the time that had the load of its peak. */
 function riseIn(windows: readonly Window[], { loadIn, widthMs }: Surroundings): Slowness[] {
@@ -148,31 +153,54 @@ function slowTimesOf(stretches: readonly Stretch[], usualMs: number, { rows, kno
   const odds = sum(slow) / sum(prompt);
   const known = Math.max(unsure, 1 + slow.findLastIndex((count, slot) => count > odds * prompt[slot]!));
   for (const counts of [slow, prompt, requests]) counts.fill(0, known);
-  const bursts = burstsOf(slow, requests, { minShare: MIN_SHARE });
-  const ofBursts = (counts: readonly number[], some: readonly Span[]): number =>
-    sum(some.map((span) => sumIn(counts, span)));
-  const tallyOf = (events: number, others: number): Tally => ({ events, requests: events + others });
-  const rest = tallyOf(sum(slow) - ofBursts(slow, bursts), sum(prompt) - ofBursts(prompt, bursts));
+  const bursts = withSpells(burstsOf(slow, requests, { minShare: MIN_SHARE }), recurringIn(slow, prompt, requests));
+  const rest = without({ events: sum(slow), requests: sum(slow) + sum(prompt) }, tallyIn(bursts, slow, prompt));
   return spellsOf(bursts).flatMap((spells): Slowness[] => {
-    const span = { fromMs: spells[0]!.fromMs, untilMs: spells.at(-1)!.untilMs };
-    const count = ofBursts(slow, spells);
-    if (!isUnusual(tallyOf(count, ofBursts(prompt, spells)), rest)) return [];
+    const [span, tally] = [spanOf(spells), tallyIn(spells, slow, prompt)];
+    if (!isUnusual(tally, rest)) return [];
     const own = stretches.filter(({ first, end }) =>
       overlap({ fromMs: startMsOf(first), untilMs: startMsOf(end) }, span),
     );
-    const size = { count: Math.round(count), slowMs: meanMs(slowIn(own)), usualMs };
+    const size = { count: Math.round(tally.events), slowMs: meanMs(slowIn(own)), usualMs };
     return [{ kind: "slow", ...span, ...size, ...(spells.length > 1 && { spells: spells.length }) }];
   });
+}
+
+function tallyIn(some: readonly Span[], slow: readonly number[], prompt: readonly number[]): Tally {
+  const events = sum(some.map((span) => sumIn(slow, span)));
+  return { events, requests: events + sum(some.map((span) => sumIn(prompt, span))) };
+}
+
+/** Returns the groups of spells that together differ from the time between them, although their slots were picked for that. */
+function recurringIn(slow: readonly number[], prompt: readonly number[], requests: readonly number[]): Burst[][] {
+  return spellsOf(peaksOf(slow, requests, MIN_SHARE)).filter((spells) => {
+    const [span, own] = [spanOf(spells), tallyIn(spells, slow, prompt)];
+    const picked = { events: spells.flatMap(slotsOf).length, requests: slotsOf(span).length };
+    return spells.length > 1 && isUnusual(own, without(tallyIn([span], slow, prompt), own), -likelihood(picked));
+  });
+}
+
+/** With few requests, the search for bursts misses some spells or joins them. A burst that lasts beyond them is kept. */
+function withSpells(bursts: readonly Burst[], groups: readonly Burst[][]): Burst[] {
+  let all = [...bursts];
+  for (const spells of groups) {
+    const span = spanOf(spells);
+    const others = all.filter((one) => !isMostlyIn(one, span));
+    if (!others.some((one) => overlap(one, span))) all = [...others, ...spells];
+  }
+  return all.sort((a, b) => a.fromMs - b.fromMs);
 }
 
 /** Looking at each second of a long run takes time, and is of no use if all stretches have the same share of slow answers. */
 function isEven(stretches: readonly Stretch[], slowFrom: number): boolean {
   if (stretches.every(({ first, end }) => end - first === 1)) return false;
-  const answersFrom = (timeClass: number): number[] => stretches.map(({ counts }) => sum(counts.slice(timeClass)));
-  const [slow, all] = [answersFrom(slowFrom), answersFrom(0)];
+  const slow = stretches.map(({ counts }) => counts.reduce((all, count, i) => (i < slowFrom ? all : all + count), 0));
+  const all = stretches.map(({ counts }) => sum(counts));
   const share = sum(slow) / sum(all);
-  const standsOut = (count: number, i: number): boolean => count > share * all[i]! + 3 * Math.sqrt(share * all[i]!);
-  return !slow.some(standsOut) && burstsOf(slow, all).length === 0;
+  // Without the constant, one of the many stretches that expect hardly any slow answer would stand out by chance.
+  const standsOut = (count: number, i: number): boolean => count > share * all[i]! + 3 * Math.sqrt(share * all[i]!) + 3;
+  const prompt = all.map((count, i) => count - slow[i]!);
+  return !slow.some(standsOut) && burstsOf(slow, all).length + recurringIn(slow, prompt, all).length === 0;
 }
 
 /** Returns each long burst by itself, and the short ones that recur in groups. */

@@ -22,6 +22,7 @@ const MIN_WAITING_MS = 3000;
 interface Trouble extends Span, Record<"agent" | "endpoint", string> {
   readonly count: number;
   readonly prompt: number;
+  readonly atOnce: number;
 }
 
 export function unreachablePeriodsOf(input: TimelineInput): Found<"unreachable">[] {
@@ -37,6 +38,7 @@ export function unreachablePeriodsOf(input: TimelineInput): Found<"unreachable">
     const [events, prompt] = [sum(group.map(({ count }) => count)), sum(group.map((one) => one.prompt))];
     const cause = causes.find(([, counts]) => 2 * countIn(counts, span) > events)?.[0];
     if (agents.length >= input.membersAt(span.fromMs) || (!cause && lengthOf(span) < MIN_WAITING_MS)) return [];
+    if (!cause && !hasSeveralVus(group, input)) return [];
     const ofOthers = Math.max(0, countIn(suffered, span) - events);
     const own = { events, requests: events + prompt };
     const others = { events: ofOthers, requests: Math.max(ofOthers, sumIn(answers, span) - prompt) };
@@ -61,6 +63,13 @@ export function unreachablePeriodsOf(input: TimelineInput): Found<"unreachable">
   });
 }
 
+/** The slow answers of an agent's only VU may be due to that VU's data, such as its account. */
+function hasSeveralVus(group: readonly Trouble[], { plan }: TimelineInput): boolean {
+  const byAgent = [...Map.groupBy(group, ({ agent }) => agent).values()];
+  const isOpen = plan.scenarios.every(({ executor }) => "curve" in executor);
+  return isOpen || byAgent.some((own) => sum(own.map(({ atOnce }) => atOnce)) > 1);
+}
+
 /** Returns true if the requests of the agents that could not reach the target can account for a period of the target. */
 export function isEffectOf(unreachable: readonly Found<"unreachable">[], one: Found): boolean {
   if (one.kind === "no_answer")
@@ -75,11 +84,11 @@ export function isEffectOf(unreachable: readonly Found<"unreachable">[], one: Fo
 function troublesOf({ merged: { readings } }: TimelineInput): Trouble[] {
   const sumsOf = (metric: string): Map<string, number> =>
     new Map(readings.tableOf(metric).all.map(({ tags, value }) => [JSON.stringify(tags), (value as Counter).sum]));
-  const [suffered, prompt] = [sumsOf(TROUBLE.suffered), sumsOf(TROUBLE.prompt)];
+  const [suffered, prompt, atOnce] = [sumsOf(TROUBLE.suffered), sumsOf(TROUBLE.prompt), sumsOf(TROUBLE.atOnce)];
   return readings.tableOf(TROUBLE.span).all.flatMap((series) => {
     const [agent, endpoint] = [tagOf(series, "agent"), tagOf(series, "endpoint")];
     const [{ min: fromMs, max: untilMs }, key] = [series.value as Gauge, JSON.stringify(series.tags)];
-    const counts = { count: suffered.get(key) ?? 0, prompt: prompt.get(key) ?? 0 };
+    const counts = { count: suffered.get(key) ?? 0, prompt: prompt.get(key) ?? 0, atOnce: atOnce.get(key) ?? 0 };
     return agent === OTHER ? [] : { agent, endpoint, fromMs, untilMs, ...counts };
   });
 }

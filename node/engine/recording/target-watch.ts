@@ -1,8 +1,10 @@
 // Watches how the target treats the requests of one load thread or child process, for the timeline of the run. It passes
 // each request on to the records of silences, of failures, of durations and of troubles.
 
+import { crc32 } from "node:zlib";
 import { Bag, type Bagged } from "../../common/bag.ts";
 import { NO_RESPONSE } from "../../metrics/results.ts";
+import { SERVER } from "../../metrics/series/answer-times.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { ANSWERS, MIN_SILENCE_MS } from "../../metrics/series/silences.ts";
 import { AnswerTimes } from "./answer-times.ts";
@@ -71,6 +73,10 @@ export class WatchedEndpoint {
     this.#target = target;
     this.#failures = failures;
     this.#troubles = troubles;
+  }
+
+  servedBy(origin: string): void {
+    this.#watch.series.set(this.#own.slotOf(SERVER, "gauge"), crc32(origin), 0);
   }
 
   /** Notes a request that has had no sign of the target since `sinceMs`. */
@@ -194,7 +200,10 @@ export class WatchedEndpoint {
 
   #suffered(sinceMs: number, nowMs: number): void {
     const { startMs } = this.#watch;
-    this.#troubles.suffered(this.#name, Math.max(sinceMs, this.#target.answeredMs) - startMs, nowMs - startMs);
+    const fromMs = Math.max(sinceMs, this.#target.answeredMs);
+    // A child process's previous request may have ended well before its batch. Other times are off only by rounding.
+    const sentMs = sinceMs + (Number.isFinite(this.#suffersAfterMs) ? 1 : BATCH_MS);
+    this.#troubles.suffered(this.#name, fromMs - startMs, nowMs - startMs, sentMs - startMs);
   }
 
   #endedUnanswered(sinceMs: number, nowMs: number): void {
@@ -255,19 +264,14 @@ export class TargetWatch {
     this.#troubles = new Troubles(series);
   }
 
-  endpoint(name: string): WatchedEndpoint {
+  endpoint(name: string, origin?: string): WatchedEndpoint {
     const key = this.#endpoints.has(name) || this.#endpoints.size < MAX_ENDPOINTS ? name : OTHER;
-    return this.#endpoints.getOrInsertComputed(
-      key,
-      () =>
-        new WatchedEndpoint(
-          this.#watch,
-          this.#watch.series.credentials.maskTag(key),
-          this.#target,
-          this.#failures,
-          this.#troubles,
-        ),
-    );
+    const endpoint = this.#endpoints.getOrInsertComputed(key, () => {
+      const masked = this.#watch.series.credentials.maskTag(key);
+      return new WatchedEndpoint(this.#watch, masked, this.#target, this.#failures, this.#troubles);
+    });
+    if (origin) endpoint.servedBy(origin);
+    return endpoint;
   }
 
   /** Looks at the requests that wait. Call this several times a second. Nothing is recorded before the first call. */

@@ -12,6 +12,8 @@ const FULL_SCORE = 5 * STEP;
 /** Beyond this many times, only one that is twice as long as the earlier ones is recorded. */
 const MAX_RECORDED = 10;
 
+type Slots = Readonly<Record<keyof typeof TROUBLE, number>>;
+
 /** All times count from the start of the run. */
 export class Troubles {
   readonly #series: Recorder;
@@ -21,7 +23,11 @@ export class Troubles {
   /** The requests of the present time that its series do not have yet. */
   #suffered = 0;
   #prompt = 0;
-  #slots: { readonly span: number; readonly suffered: number; readonly prompt: number } | null = null;
+  #atOnce = 0;
+  #hasHadSeveral = false;
+  /** When the latest request was found to suffer. */
+  #sufferedMs = 0;
+  #slots: Slots | null = null;
   #recorded = 0;
   #longestMs = 0;
 
@@ -36,14 +42,20 @@ export class Troubles {
     this.#prompt++;
   }
 
-  /** The thread has had no answer from `fromMs` to `untilMs`. */
-  suffered(endpoint: string, fromMs: number, untilMs: number): void {
+  /** The thread has had no answer from `fromMs` to `untilMs`. The request was sent no later than `sentMs`. */
+  suffered(endpoint: string, fromMs: number, untilMs: number, sentMs = fromMs): void {
     const series = this.#series;
     if (this.#score === 0) {
       this.#fromMs = fromMs;
       this.#suffered = this.#prompt = 0;
+      this.#atOnce = 1;
+      this.#hasHadSeveral = false;
       this.#slots = null;
+    } else if (sentMs < this.#sufferedMs && !this.#hasHadSeveral) {
+      this.#atOnce++;
+      this.#hasHadSeveral = true;
     }
+    this.#sufferedMs = untilMs;
     this.#perSecond.add(fromMs);
     this.#suffered++;
     this.#score = Math.min(FULL_SCORE, this.#score + STEP);
@@ -53,7 +65,8 @@ export class Troubles {
     if (this.#slots === null) return;
     series.add(this.#slots.suffered, this.#suffered);
     series.add(this.#slots.prompt, this.#prompt);
-    this.#suffered = this.#prompt = 0;
+    series.add(this.#slots.atOnce, this.#atOnce);
+    this.#suffered = this.#prompt = this.#atOnce = 0;
     this.waits(untilMs);
   }
 
@@ -64,7 +77,7 @@ export class Troubles {
     this.#longestMs = Math.max(this.#longestMs, nowMs - this.#fromMs);
   }
 
-  #record(endpoint: string): { span: number; suffered: number; prompt: number } {
+  #record(endpoint: string): Slots {
     // The tags are not reserved, so that the limit on a run's series applies.
     const values = { endpoint, second: String(Math.floor(this.#fromMs / 1000)) };
     const tags = Object.entries(values).map(([name, value]) => ({ name, value, isReserved: false }));
@@ -72,6 +85,11 @@ export class Troubles {
     const span = this.#series.intern({ metric: TROUBLE.span, tags }, "gauge");
     this.#series.set(span, this.#fromMs, 0);
     this.#recorded++;
-    return { span, suffered: counter(TROUBLE.suffered), prompt: counter(TROUBLE.prompt) };
+    return {
+      span,
+      suffered: counter(TROUBLE.suffered),
+      prompt: counter(TROUBLE.prompt),
+      atOnce: counter(TROUBLE.atOnce),
+    };
   }
 }

@@ -120,7 +120,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#isSent = true;
     // The clock is read here, so that the time for preparing the request is no part of its duration.
     this.#sentMs = monotonicMs();
-    this.#wait.begin(operation.watched, this.#sentMs);
+    this.#wait.begin(operation.watchedAt(request.origin), this.#sentMs);
     this.#context.onRequestStart?.(this.#sentMs);
     const call = (this.#caller!.driver ?? operation.driver).send(request, this, this.#sentMs);
     // Do not store `call` if the request settled synchronously: this object is then idle or has the next request.

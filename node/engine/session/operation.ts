@@ -67,9 +67,11 @@ export class Operation implements ObservedStep {
     return (this.#series ??= new NamedSeries(this.context.arena.series, this.tags));
   }
 
-  get watched(): WatchedEndpoint {
+  /** Only the origin of the first request is noted, so that later ones cost nothing. */
+  watchedAt(origin: string): WatchedEndpoint {
     return (this.#watched ??= TargetWatch.of(this.context.arena.series).endpoint(
       endpointIn({ metric: REQUESTS, tags: this.tags }) || this.name,
+      origin,
     ));
   }
 

@@ -10,6 +10,8 @@ import { TREND_BUCKET_OF_ONE, trendValueOf } from "./trend.ts";
 
 /** This trend has the tags `endpoint`, `page` and `scenario`. Each of its buckets is one class in one stretch. */
 export const ANSWER_TIMES = `${INTERNAL_PREFIX}answer_times`;
+/** This gauge has the tag `endpoint` and hashes of its origins. Unlike a tag, it cannot grow with their number. */
+export const SERVER = `${INTERNAL_PREFIX}answer_server`;
 /** The classes reach from 1 ms to 12 minutes. */
 export const CLASSES = 40;
 /** An answer is slow if it exceeds the usual time by both of these. Lower values would report ordinary noise. */

@@ -35,9 +35,15 @@ export const PER_SECOND = {
 export const WHERE = named("where");
 /**
  * These describe a time in which many requests of the agent `agent` suffered: a gauge of its span, and counters of those
- * requests and the prompt ones. It began in the second `second`, and `endpoint` is that of one request.
+ * requests and the prompt ones. It began in the second `second`, and `endpoint` is that of one request. `atOnce` counts 1
+ * for each thread, or 2 if several of its requests suffered at the same time.
  */
-export const TROUBLE = { span: named("trouble"), suffered: named("trouble.suffered"), prompt: named("trouble.prompt") };
+export const TROUBLE = {
+  span: named("trouble"),
+  suffered: named("trouble.suffered"),
+  prompt: named("trouble.prompt"),
+  atOnce: named("trouble.at_once"),
+};
 
 /** A report sends a trend whole whenever it has changed, so each holds only this many slots. */
 const SLOTS_PER_PAGE = 600;

@@ -37,7 +37,7 @@ function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1 }) {
   });
 }
 
-function found(tookMs, { seconds = 40, loadIn = () => [100], ...load } = {}) {
+function found(tookMs, { seconds = 40, loadIn = () => [{ value: 100 }], ...load } = {}) {
   const series = seriesOf(tookMs, { seconds, ...load });
   const rows = (key) =>
     perSlotOf(series.filter((one) => one.metric === PER_SECOND.answered && one.tags[0].value === key));
@@ -85,6 +85,21 @@ test("pauses of 2 s every 6 s are one period of several spells, and a single one
   }
 });
 
+test("pauses of 1.5 s every 6 s count together where each has few requests", () => {
+  for (const rate of [5, 8, 12, 25])
+    for (const fromS of [4, 4.2, 4.5, 4.8]) {
+      const pauses = (atS) => 10 + (atS >= fromS ? 1000 * Math.max(0, 1.5 - ((atS - fromS) % 6)) : 0);
+      const all = found(pauses, { rate });
+      assertOne(all, "slow", fromS, fromS + 31.5, 1.2);
+      assert.equal(all[0].spells, 6);
+    }
+});
+
+test("pauses at a low rate are found also if they go on for the whole of a longer run", () => {
+  const pauses = (atS) => 10 + 1000 * Math.max(0, 1.5 - ((atS + 1.5) % 6));
+  assertOne(found(pauses, { rate: 5, seconds: 122 }), "slow", 4.5, 120, 1.2);
+});
+
 test("a steady rise is slowing and nothing else, in half a minute and in four hours", () => {
   for (const load of [{ seconds: 30 }, { seconds: 30, vus: 10 }, { seconds: FOUR_HOURS, rate: 3 }])
     for (const toMs of [130, 856]) {
@@ -102,7 +117,7 @@ test("a rise counts only while the load stays the same", () => {
   const rising = (atS) => 20 + 4 * atS;
   const rampUntil =
     (endS) =>
-    ({ fromMs }) => [100 * Math.min(endS, fromMs / 1000)];
+    ({ fromMs }) => [{ value: 100 * Math.min(endS, fromMs / 1000) }];
   assert.deepEqual(found(rising, { loadIn: rampUntil(40) }), []);
   assertOne(found(rising, { loadIn: rampUntil(8) }), "slowing", 8, 40, 4);
 });
