@@ -8,7 +8,7 @@ import { bucketOf, PROMETHEUS_OFFSET } from "../sketch.ts";
 import { INTERNAL_PREFIX, type Series, type SeriesKey, type Trend } from "./series.ts";
 import { TREND_BUCKET_OF_ONE, trendValueOf } from "./trend.ts";
 
-/** This trend has the tags `endpoint`, `page` and `scenario`. Each of its buckets is one class in one stretch. */
+/** This trend has the tags `endpoint`, `page`, `scenario` and `step`. Each of its buckets is one class in one stretch. */
 export const ANSWER_TIMES = `${INTERNAL_PREFIX}answer_times`;
 /** This gauge has the tag `endpoint` and hashes of its origins. Unlike a tag, it cannot grow with their number. */
 export const SERVER = `${INTERNAL_PREFIX}answer_server`;
@@ -19,6 +19,8 @@ const [TIMES_THE_USUAL, MIN_EXCESS_MS] = [4, 250];
 /** The first two pages have a stretch for each slot of per-second.ts. On each later page they are twice as wide. */
 const STRETCHES_PER_PAGE = 32;
 const MAX_PAGE = 12;
+/** A thread with more endpoints than this joins stretches. At least four remain of a page, which a steady rise needs. */
+const [MAX_FINE_ENDPOINTS, MAX_STEP] = [12, 8];
 /** A class has 32 buckets of a sketch, whose table is faster than a logarithm. */
 const FROM_BUCKET = PROMETHEUS_OFFSET - 0.5;
 
@@ -28,8 +30,12 @@ export const classOf = (ms: number, dither: number): number =>
 export const msOf = (timeClass: number): number => 2 ** (timeClass / 2);
 export const slowFromMs = (usualMs: number): number => Math.max(TIMES_THE_USUAL * usualMs, usualMs + MIN_EXCESS_MS);
 
-/** Returns the key of `PER_SECOND.answered`. The classes that are never slow share one. */
-export const rowOf = (timeClass: number): string => (msOf(timeClass) < MIN_EXCESS_MS ? "" : String(timeClass));
+/** Returns the key of `PER_SECOND.answered`, which spans an octave. The classes that are never slow share one. */
+export const rowOf = (timeClass: number): string => (msOf(timeClass) < MIN_EXCESS_MS ? "" : String(timeClass >> 1));
+
+/** Returns how many stretches of a page a thread joins. */
+export const stepOf = (page: number, endpoints: number): number =>
+  page < 2 ? 1 : Math.min(MAX_STEP, 2 ** Math.max(0, Math.ceil(Math.log2(endpoints / MAX_FINE_ENDPOINTS))));
 
 /** Returns the median of the counts of all classes. */
 export function medianClassOf(counts: readonly number[]): number {
@@ -37,8 +43,8 @@ export function medianClassOf(counts: readonly number[]): number {
   return counts.findIndex((count) => (rest -= count) <= 0);
 }
 
-export function keyOfTimes(endpoint: string, page: number, scenario: number): SeriesKey {
-  const tags = Object.entries({ endpoint, page, scenario });
+export function keyOfTimes(endpoint: string, page: number, scenario: number, step: number): SeriesKey {
+  const tags = Object.entries({ endpoint, page, scenario, step });
   return {
     metric: ANSWER_TIMES,
     tags: tags.map(([name, value]) => ({ name, value: String(value), isReserved: true })),
@@ -48,11 +54,13 @@ export function keyOfTimes(endpoint: string, page: number, scenario: number): Se
 const widthOf = (page: number): number => 2 ** Math.max(0, page - 1);
 const firstSlotOf = (page: number): number => (page === 0 ? 0 : STRETCHES_PER_PAGE * widthOf(page));
 
-/** Returns the page, and the value that its trend must observe to count an answer. */
-export function placeOf(slot: number, timeClass: number): { page: number; value: number } {
-  const page = 32 - Math.clz32(slot / STRETCHES_PER_PAGE);
-  const stretch = Math.floor((slot - firstSlotOf(page)) / widthOf(page));
-  return { page, value: trendValueOf(TREND_BUCKET_OF_ONE + 1 + timeClass * STRETCHES_PER_PAGE + stretch) };
+export const pageAt = (slot: number): number => 32 - Math.clz32(slot / STRETCHES_PER_PAGE);
+
+/** Returns the value that the trend of the slot's page must observe to count an answer. */
+export function cellOf(slot: number, timeClass: number, step: number): number {
+  const page = pageAt(slot);
+  const stretch = Math.floor((slot - firstSlotOf(page)) / widthOf(page) / step);
+  return trendValueOf(TREND_BUCKET_OF_ONE + 1 + (timeClass * STRETCHES_PER_PAGE) / step + stretch);
 }
 
 /** The answers to the requests of the slots from `first` up to, but not including, `end`, by their class. */
@@ -64,18 +72,27 @@ export interface Stretch {
 
 /** Adds up any series of `ANSWER_TIMES`, and returns the stretches that have answers in their order. */
 export function stretchesOf(all: readonly Series[]): Stretch[] {
-  const stretches = new Map<number, Stretch>();
-  for (const { tags, value } of all) {
-    const page = Number(tags.find(({ name }) => name === "page")?.value);
-    const { index = [], count = [] } = (value as Partial<Trend>).sketch ?? {};
+  const numberOf = ({ tags }: Series, tag: string): number => Number(tags.find(({ name }) => name === tag)?.value);
+  const valid = all.filter((one) => [1, 2, 4, MAX_STEP].includes(numberOf(one, "step")));
+  const stretches: Stretch[] = [];
+  for (const [page, series] of Map.groupBy(valid, (one) => numberOf(one, "page"))) {
     if (!Number.isInteger(page) || page < 0 || page > MAX_PAGE) continue;
-    const added = (first: number): Stretch => ({ first, end: first + widthOf(page), counts: Array(CLASSES).fill(0) });
-    for (const [i, bucket] of index.entries()) {
-      const cell = bucket - TREND_BUCKET_OF_ONE - 1;
-      if (cell < 0 || cell >= CLASSES * STRETCHES_PER_PAGE) continue;
-      const first = firstSlotOf(page) + (cell % STRETCHES_PER_PAGE) * widthOf(page);
-      stretches.getOrInsertComputed(first, added).counts[Math.floor(cell / STRETCHES_PER_PAGE)]! += count[i]!;
+    // Threads may differ in their steps, and only the widest can take the counts of all.
+    const widest = Math.max(...series.map((one) => numberOf(one, "step")));
+    const [from, width] = [firstSlotOf(page), widest * widthOf(page)];
+    const own: number[][] = [];
+    for (const one of series) {
+      const { index = [], count = [] } = (one.value as Partial<Trend>).sketch ?? {};
+      const step = numberOf(one, "step");
+      const perClass = STRETCHES_PER_PAGE / step;
+      for (let i = 0; i < index.length; i++) {
+        const cell = index[i]! - TREND_BUCKET_OF_ONE - 1;
+        if (cell < 0 || cell >= CLASSES * perClass) continue;
+        const counts = (own[Math.floor(((cell % perClass) * step) / widest)] ??= Array<number>(CLASSES).fill(0));
+        counts[Math.floor(cell / perClass)]! += count[i]!;
+      }
     }
+    own.forEach((counts, i) => stretches.push({ first: from + i * width, end: from + (i + 1) * width, counts }));
   }
-  return [...stretches.values()].sort((a, b) => a.first - b.first);
+  return stretches.sort((a, b) => a.first - b.first);
 }

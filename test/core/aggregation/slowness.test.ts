@@ -23,10 +23,10 @@ function recorded(record) {
 }
 
 /** `tookMs(atS, random)` is the target. Requests come at `rate`, or from `vus` VUs without a think time. */
-function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1 }) {
+function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1, endpoints = 1 }) {
   const random = new Random(seed);
   return recorded((recorder) => {
-    const times = new AnswerTimes(recorder, "/a", 0);
+    const [times] = Array.from({ length: endpoints }, (_, i) => new AnswerTimes(recorder, `/${i}`, 0));
     for (let vu = 0; vu < (vus ?? 1); vu++)
       for (let atMs = 0, ms = 0; atMs < 1000 * seconds; atMs += vus ? ms : 1000 / rate) {
         ms = tookMs(atMs / 1000, random);
@@ -143,7 +143,25 @@ test("four hours of durations from 1 ms to 1 minute take a bounded number of cou
   const series = seriesOf((_, random) => 60_000 ** random.next(), { seconds: FOUR_HOURS, rate: 30 });
   const cellsOf = (metric) =>
     series.filter((one) => one.metric === metric).flatMap(({ value }) => value.sketch.index).length;
-  assert.ok(cellsOf(ANSWER_TIMES) <= 40 * 320 && cellsOf(PER_SECOND.answered) <= 25 * FOUR_HOURS);
+  assert.ok(cellsOf(ANSWER_TIMES) <= 40 * 320 && cellsOf(PER_SECOND.answered) <= 13 * FOUR_HOURS);
+});
+
+test("a thread with many endpoints records fewer stretches, which still show a step and a rise", () => {
+  const many = { seconds: FOUR_HOURS, rate: 5, endpoints: 100 };
+  const series = seriesOf((_, random) => 60_000 ** random.next(), many).filter((one) => one.metric === ANSWER_TIMES);
+  assert.equal(stretchesOf(series).length, 96);
+  assertOne(found(step(12_345, 12_355, 900), many), "slow", 12_345, 12_355);
+  for (const seconds of [130, 600, 3600, 8300, FOUR_HOURS]) {
+    const rising = (atS, random) => (45 + (100 * atS) / seconds) * random.between(0.8, 1.2);
+    assertOne(found(rising, { ...many, seconds }), "slowing", 0, seconds, seconds / 8);
+  }
+});
+
+test("the stretches of threads with few and with many endpoints add up to the wider ones", () => {
+  const [fine, coarse] = [1, 100].map((endpoints) =>
+    seriesOf((atS) => 10 + atS, { seconds: 600, endpoints }).filter(({ metric }) => metric === ANSWER_TIMES),
+  );
+  assert.deepEqual(stretchesOf([...fine, ...coarse]), stretchesOf([...coarse, ...coarse]));
 });
 
 test("a thread that is in trouble again and again records ten such times, and then only longer ones", () => {
