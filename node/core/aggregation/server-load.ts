@@ -8,7 +8,6 @@ import { hasVuTime, vusAt } from "../../plan/schedule/vu-time.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { lengthOf, overlapMs, type Span, type TimelineInput } from "./found-period.ts";
 import type { Load } from "./slowness.ts";
-import { sum } from "./sums.ts";
 
 /** The answers that one scenario had from one endpoint. */
 export interface Asked {
@@ -44,9 +43,9 @@ function plannedAt(atMs: number, { executor, startTimeMs }: Scenario): number {
 function answersIn(span: Span, asked: readonly Asked[], { elapsedMs }: TimelineInput): Load {
   let count = 0;
   for (const { stretches } of asked)
-    for (const { first, end, counts } of stretches) {
+    for (const { first, end, answers } of stretches) {
       const own = { fromMs: startMsOf(first), untilMs: Math.min(elapsedMs, startMsOf(end)) };
-      if (overlapMs(own, span) > 0) count += (sum(counts) * overlapMs(own, span)) / lengthOf(own);
+      if (overlapMs(own, span) > 0) count += (answers * overlapMs(own, span)) / lengthOf(own);
     }
   return { value: count / lengthOf(span), doubt: (2 * Math.sqrt(count)) / lengthOf(span) };
 }

@@ -95,7 +95,7 @@ function windowsOf(stretches: readonly Stretch[], knownUntilMs: number): Window[
   let answers = 0;
   for (const stretch of stretches) {
     open.push(stretch);
-    answers += sum(stretch.counts);
+    answers += stretch.answers;
     const isLast = stretch === stretches.at(-1);
     if (answers < MIN_ANSWERS || (stretch.end - open[0]!.first < minSlots && !isLast)) continue;
     const untilMs = Math.min(knownUntilMs, startMsOf(stretch.end));
@@ -195,7 +195,7 @@ function withSpells(bursts: readonly Burst[], groups: readonly Burst[][]): Burst
 function isEven(stretches: readonly Stretch[], slowFrom: number): boolean {
   if (stretches.every(({ first, end }) => end - first === 1)) return false;
   const slow = stretches.map(({ counts }) => counts.reduce((all, count, i) => (i < slowFrom ? all : all + count), 0));
-  const all = stretches.map(({ counts }) => sum(counts));
+  const all = stretches.map(({ answers }) => answers);
   const share = sum(slow) / sum(all);
   // Without the constant, one of the many stretches that expect hardly any slow answer would stand out by chance.
   const standsOut = (count: number, i: number): boolean => count > share * all[i]! + 3 * Math.sqrt(share * all[i]!) + 3;

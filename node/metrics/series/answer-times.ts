@@ -68,6 +68,8 @@ export interface Stretch {
   readonly first: number;
   readonly end: number;
   readonly counts: number[];
+  /** The sum of `counts`. */
+  answers: number;
 }
 
 /** Adds up any series of `ANSWER_TIMES`, and returns the stretches that have answers in their order. */
@@ -80,7 +82,7 @@ export function stretchesOf(all: readonly Series[]): Stretch[] {
     // Threads may differ in their steps, and only the widest can take the counts of all.
     const widest = Math.max(...series.map((one) => numberOf(one, "step")));
     const [from, width] = [firstSlotOf(page), widest * widthOf(page)];
-    const own: number[][] = [];
+    const own: Stretch[] = [];
     for (const one of series) {
       const { index = [], count = [] } = (one.value as Partial<Trend>).sketch ?? {};
       const step = numberOf(one, "step");
@@ -88,11 +90,14 @@ export function stretchesOf(all: readonly Series[]): Stretch[] {
       for (let i = 0; i < index.length; i++) {
         const cell = index[i]! - TREND_BUCKET_OF_ONE - 1;
         if (cell < 0 || cell >= CLASSES * perClass) continue;
-        const counts = (own[Math.floor(((cell % perClass) * step) / widest)] ??= Array<number>(CLASSES).fill(0));
-        counts[Math.floor(cell / perClass)]! += count[i]!;
+        const at = Math.floor(((cell % perClass) * step) / widest);
+        const first = from + at * width;
+        const stretch = (own[at] ??= { first, end: first + width, counts: Array(CLASSES).fill(0), answers: 0 });
+        stretch.counts[Math.floor(cell / perClass)]! += count[i]!;
+        stretch.answers += count[i]!;
       }
     }
-    own.forEach((counts, i) => stretches.push({ first: from + i * width, end: from + (i + 1) * width, counts }));
+    stretches.push(...own.filter(Boolean));
   }
   return stretches.sort((a, b) => a.first - b.first);
 }
