@@ -30,8 +30,8 @@ export const classOf = (ms: number, dither: number): number =>
 export const msOf = (timeClass: number): number => 2 ** (timeClass / 2);
 export const slowFromMs = (usualMs: number): number => Math.max(TIMES_THE_USUAL * usualMs, usualMs + MIN_EXCESS_MS);
 
-/** Returns the key of `PER_SECOND.answered`, which spans an octave. The classes that are never slow share one. */
-export const rowOf = (timeClass: number): string => (msOf(timeClass) < MIN_EXCESS_MS ? "" : String(timeClass >> 1));
+/** Returns the key of `PER_SECOND.answered`. The classes that are never slow share one. */
+export const rowOf = (timeClass: number): string => (msOf(timeClass) < MIN_EXCESS_MS ? "" : String(timeClass));
 
 /** Returns how many stretches of a page a thread joins. */
 export const stepOf = (page: number, endpoints: number): number =>

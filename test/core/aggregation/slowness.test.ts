@@ -143,7 +143,7 @@ test("four hours of durations from 1 ms to 1 minute take a bounded number of cou
   const series = seriesOf((_, random) => 60_000 ** random.next(), { seconds: FOUR_HOURS, rate: 30 });
   const cellsOf = (metric) =>
     series.filter((one) => one.metric === metric).flatMap(({ value }) => value.sketch.index).length;
-  assert.ok(cellsOf(ANSWER_TIMES) <= 40 * 320 && cellsOf(PER_SECOND.answered) <= 13 * FOUR_HOURS);
+  assert.ok(cellsOf(ANSWER_TIMES) <= 40 * 320 && cellsOf(PER_SECOND.answered) <= 25 * FOUR_HOURS);
 });
 
 test("a thread with many endpoints records fewer stretches, which still show a step and a rise", () => {
