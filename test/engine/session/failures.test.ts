@@ -120,7 +120,7 @@ test("repeated failures are read only for their sample and five examples, and lo
     },
   };
   const { memory, interned } = iterate(100, { "/": response }, [{ get: "/", expect: { status: 200 } }]);
-  assert.deepEqual([failuresOf(memory)[0].count, samples, interned], [100, 6, 3]);
+  assert.deepEqual([failuresOf(memory)[0].count, samples, interned], [100, 6, 4]);
 });
 
 test("a response with a body supplies the sample that an empty one could not", () => {
