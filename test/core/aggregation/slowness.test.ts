@@ -23,10 +23,10 @@ function recorded(record) {
 }
 
 /** `tookMs(atS, random)` is the target. Requests come at `rate`, or from `vus` VUs without a think time. */
-function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1 }) {
+function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1, endpoints = 1 }) {
   const random = new Random(seed);
   return recorded((recorder) => {
-    const times = new AnswerTimes(recorder, "/a", 0);
+    const [times] = Array.from({ length: endpoints }, (_, i) => new AnswerTimes(recorder, `/${i}`, 0));
     for (let vu = 0; vu < (vus ?? 1); vu++)
       for (let atMs = 0, ms = 0; atMs < 1000 * seconds; atMs += vus ? ms : 1000 / rate) {
         ms = tookMs(atMs / 1000, random);
@@ -37,7 +37,7 @@ function seriesOf(tookMs, { seconds, rate = 15, vus, seed = 1 }) {
   });
 }
 
-function found(tookMs, { seconds = 40, loadIn = () => [100], ...load } = {}) {
+function found(tookMs, { seconds = 40, loadIn = () => [{ value: 100 }], ...load } = {}) {
   const series = seriesOf(tookMs, { seconds, ...load });
   const rows = (key) =>
     perSlotOf(series.filter((one) => one.metric === PER_SECOND.answered && one.tags[0].value === key));
@@ -85,6 +85,21 @@ test("pauses of 2 s every 6 s are one period of several spells, and a single one
   }
 });
 
+test("pauses of 1.5 s every 6 s count together where each has few requests", () => {
+  for (const rate of [5, 8, 12, 25])
+    for (const fromS of [4, 4.2, 4.5, 4.8]) {
+      const pauses = (atS) => 10 + (atS >= fromS ? 1000 * Math.max(0, 1.5 - ((atS - fromS) % 6)) : 0);
+      const all = found(pauses, { rate });
+      assertOne(all, "slow", fromS, fromS + 31.5, 1.2);
+      assert.equal(all[0].spells, 6);
+    }
+});
+
+test("pauses at a low rate are found also if they go on for the whole of a longer run", () => {
+  const pauses = (atS) => 10 + 1000 * Math.max(0, 1.5 - ((atS + 1.5) % 6));
+  assertOne(found(pauses, { rate: 5, seconds: 122 }), "slow", 4.5, 120, 1.2);
+});
+
 test("a steady rise is slowing and nothing else, in half a minute and in four hours", () => {
   for (const load of [{ seconds: 30 }, { seconds: 30, vus: 10 }, { seconds: FOUR_HOURS, rate: 3 }])
     for (const toMs of [130, 856]) {
@@ -102,7 +117,7 @@ test("a rise counts only while the load stays the same", () => {
   const rising = (atS) => 20 + 4 * atS;
   const rampUntil =
     (endS) =>
-    ({ fromMs }) => [100 * Math.min(endS, fromMs / 1000)];
+    ({ fromMs }) => [{ value: 100 * Math.min(endS, fromMs / 1000) }];
   assert.deepEqual(found(rising, { loadIn: rampUntil(40) }), []);
   assertOne(found(rising, { loadIn: rampUntil(8) }), "slowing", 8, 40, 4);
 });
@@ -129,6 +144,24 @@ test("four hours of durations from 1 ms to 1 minute take a bounded number of cou
   const cellsOf = (metric) =>
     series.filter((one) => one.metric === metric).flatMap(({ value }) => value.sketch.index).length;
   assert.ok(cellsOf(ANSWER_TIMES) <= 40 * 320 && cellsOf(PER_SECOND.answered) <= 25 * FOUR_HOURS);
+});
+
+test("a thread with many endpoints records fewer stretches, which still show a step and a rise", () => {
+  const many = { seconds: FOUR_HOURS, rate: 5, endpoints: 100 };
+  const series = seriesOf((_, random) => 60_000 ** random.next(), many).filter((one) => one.metric === ANSWER_TIMES);
+  assert.equal(stretchesOf(series).length, 96);
+  assertOne(found(step(12_345, 12_355, 900), many), "slow", 12_345, 12_355);
+  for (const seconds of [130, 600, 3600, 8300, FOUR_HOURS]) {
+    const rising = (atS, random) => (45 + (100 * atS) / seconds) * random.between(0.8, 1.2);
+    assertOne(found(rising, { ...many, seconds }), "slowing", 0, seconds, seconds / 8);
+  }
+});
+
+test("the stretches of threads with few and with many endpoints add up to the wider ones", () => {
+  const [fine, coarse] = [1, 100].map((endpoints) =>
+    seriesOf((atS) => 10 + atS, { seconds: 600, endpoints }).filter(({ metric }) => metric === ANSWER_TIMES),
+  );
+  assert.deepEqual(stretchesOf([...fine, ...coarse]), stretchesOf([...coarse, ...coarse]));
 });
 
 test("a thread that is in trouble again and again records ten such times, and then only longer ones", () => {
