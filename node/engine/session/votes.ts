@@ -56,7 +56,11 @@ export class Votes {
     if (instance !== undefined && this.#instance.add(instance)) this.#instanceShare = instanceShare;
     if (actor === undefined) return;
     if (actor.vu !== undefined) this.#vu.add(actor.vu);
-    for (const { source, row } of actor.rows) {
+    if (actor.rows.length > 0) this.#addRows(actor.rows);
+  }
+
+  #addRows(rows: Actor["rows"]): void {
+    for (const { source, row } of rows) {
       if (this.#rows.size < MAX_ROWS && !this.#rows.has(source)) this.#rows.set(source, new Vote());
       this.#rows.get(source)?.add(row);
     }

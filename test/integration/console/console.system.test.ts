@@ -173,7 +173,10 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await page.getByText("The connection is lost").waitFor();
     isServiceDown = false;
     await page.getByText("The connection is lost").waitFor({ state: "detached" });
-    await page.getByText(/generator: agent \S+ lost/).first().waitFor();
+    await page
+      .getByText(/generator: agent \S+ lost/)
+      .first()
+      .waitFor();
     await page.locator(".happened").getByText("was lost").waitFor();
     await page.getByText("2 agents", { exact: true }).waitFor();
   });

@@ -195,18 +195,22 @@ export class Response extends LazyFields {
    */
   static explainFailedCheck(value: unknown, name: string, { session }: Vu): boolean {
     const isObject = typeof value === "object" && value !== null;
-    const isOwn = lastRead !== null && lastRead.#transfer?.exchange?.actor === session?.actor;
-    const isPart = isOwn && (isObject || typeof value === "string") && value === lastRead!.#lastPart;
-    const response = isObject && #transfer in value ? value : isPart ? lastRead : null;
+    const mayBePart = isObject || typeof value === "string";
+    const response = isObject && #transfer in value ? value : mayBePart ? Response.#sourceOf(value, session) : null;
     if (response === null) return false;
     const answer = response.#answer();
     const transfer = response.#transfer!;
-    if (answer === null) return true;
+    if (answer === null || answer.isFailed) return true;
     // The list may quote the body, so the exchange gets it back meanwhile.
     if (response.#isTaken) answer.bodyText = response.#content as string;
     transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
     if (response.#isTaken) answer.bodyText = null;
     return true;
+  }
+
+  static #sourceOf(part: unknown, session: Vu["session"]): Response | null {
+    const isOwn = lastRead !== null && lastRead.#transfer?.exchange?.actor === session?.actor;
+    return isOwn && part === lastRead!.#lastPart ? lastRead : null;
   }
 
   static #taken(response: Response, part: unknown): unknown {
