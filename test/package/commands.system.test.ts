@@ -125,6 +125,7 @@ const COMMANDS = {
   status: async () => assert.match(await loadswarm("status", ...to), /\bonly\b/),
   watch: async () => assert.match(await loadswarm("watch", finished, ...to), /3 requests/),
   report: async () => assert.match(await loadswarm("report", "published.json"), /3 requests/),
+  failures: async () => assert.match(await loadswarm("failures", finished, ...to), /> GET http:\S+\/published/),
   compare: async () => assert.match(await loadswarm("compare", "published.json", finished, ...to), /p\(95\)/),
   accept: async () => assert.ok((await loadswarm("accept", finished, ...to)).includes(finished)),
   async console(t) {

@@ -86,12 +86,20 @@ test("a template with the name of a column is told its variable", () => {
 test("a file with more columns than a table may have keeps those that are used", () => {
   const names = Array.from({ length: 150 }, (_, i) => `c${i}`);
   const { data } = load(planWith("{{ c149 }}", `${names}\n${[...names.keys()]}\n`)).plan;
-  assert.deepEqual(data.t0, { fields: ["c0", "c149"], rows: [["0", "149"]] });
+  assert.deepEqual(data.t0, {
+    fields: ["c0", "c149"],
+    rows: [["0", "149"]],
+    source: { file: "t0.csv", lines: [0, 2, 1] },
+  });
 });
 
 test("the variables of one file do not move the header of another", () => {
   const { data } = load(planWith("{{ name }}", "kind\n\nname\ncity\n", "All users\nname,city\nann,Oslo\n")).plan;
-  assert.deepEqual(data.t0, { fields: ["kind"], rows: [["name"], ["city"]] });
+  assert.deepEqual(data.t0, {
+    fields: ["kind"],
+    rows: [["name"], ["city"]],
+    source: { file: "t0.csv", lines: [0, 3, 1] },
+  });
   assert.deepEqual(data.t1.rows, [["ann", "Oslo"]]);
 });
 
