@@ -138,7 +138,7 @@ class User(HttpUser):
     same(({ stderr }) =>
       stderr
         .slice(stderr.indexOf("Error report"))
-        .split(/^(?:FAILED|the run failed): /m)[0]
+        .split(/^(?:FAILED|the run failed|  To see these requests): /m)[0]
         .trim(),
     );
   });
