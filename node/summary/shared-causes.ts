@@ -20,7 +20,7 @@ export function rootOf(failure: Failure, all: readonly Failure[]): Failure {
   return all.find((one) => one.kind === "status" && one.name === name && one.status === status) ?? failure;
 }
 
-const causeKeyOf = ({ kind, status, reason }: Failure): string => `${kind} ${status} ${reason}`;
+export const causeKeyOf = ({ kind, status, reason }: Failure): string => `${kind} ${status} ${reason}`;
 
 const totalOf = (counts: readonly number[]): number => counts.reduce((sum, count) => sum + count, 0);
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);

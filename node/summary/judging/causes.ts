@@ -7,7 +7,7 @@ import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { briefName, endpointText, periodsOf } from "../periods.ts";
-import { rootOf, variableOf, withSameCause } from "../shared-causes.ts";
+import { causeKeyOf, rootOf, variableOf, withSameCause } from "../shared-causes.ts";
 import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
 import { advised, MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
@@ -67,9 +67,8 @@ export function failedRequests(summary: Summary): Reason[] {
     return plain(`${isOfAgents ? `${share} timed out` : `the target did not answer ${share}`}${shared}`);
   }
   const ofRequests = failures.filter(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
-  const inAllSteps = (one: Failure): number =>
-    withSameCause(one, ofRequests).reduce((sum, { count }) => sum + count, 0);
-  const [first] = ofRequests.sort((a, b) => inAllSteps(b) - inAllSteps(a));
+  const totalOf = (same: readonly Failure[]): number => same.reduce((sum, { count }) => sum + count, 0);
+  const [first] = [...Map.groupBy(ofRequests, causeKeyOf).values()].sort((a, b) => totalOf(b) - totalOf(a))[0] ?? [];
   const top = first && rootOf(first, failures);
   const shared = commonClause(withSameCause(top, failures));
   if (top?.kind === "missing_capture") {
