@@ -1,7 +1,7 @@
 // Puts the examples of requests into the form of the summary, and finds the headers and bodies that belong to them.
 
 import { timeText } from "../../common/time-text.ts";
-import { type Example, MAX_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
+import { type Example, MAX_ALL_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
 import { examplesIn } from "../../metrics/series/examples.ts";
 import type { Failures, Series } from "../../metrics/series/series.ts";
 import type { Members } from "../membership/members.ts";
@@ -44,6 +44,8 @@ export function exchangesOf(summary: Summary, lists: readonly (readonly Series[]
   const wanted = [...(summary.slowestRequests ?? []), ...ranked.sort((a, b) => a.rank - b.rank)];
   // The reports of lost agents are not in one sum, so together they can exceed the limit.
   let length = 0;
-  const kept = wanted.filter(({ id }) => known.has(id) && (length += known.get(id)!.length) <= MAX_EXCHANGES_LENGTH);
+  const kept = wanted.filter(
+    ({ id }) => known.has(id) && (length += known.get(id)!.length) <= MAX_ALL_EXCHANGES_LENGTH,
+  );
   return Object.fromEntries(kept.map(({ id }) => [id, known.get(id)!]));
 }

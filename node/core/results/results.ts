@@ -2,7 +2,7 @@
 // and gathers them on request.
 
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
-import { MAX_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
+import { MAX_ALL_EXCHANGES_LENGTH } from "../../metrics/series/example.ts";
 import { isFoldable, MAX_UNFOLDED } from "../../metrics/series/folding.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { exchangesOf } from "../aggregation/examples.ts";
@@ -37,7 +37,7 @@ import { listBytes } from "./size.ts";
 import { transferMs, Transfers } from "./transfers.ts";
 
 /** A query for the exchanges of a run that is going on is much larger than those before it may have been. */
-const EXCHANGES_MS = TIMEOUT_TRANSFERS * transferMs(MAX_EXCHANGES_LENGTH);
+const EXCHANGES_MS = TIMEOUT_TRANSFERS * transferMs(MAX_ALL_EXCHANGES_LENGTH);
 
 type Wanted = Omit<Extract<In, { kind: "summarise" }>, "kind" | "token" | "run">;
 

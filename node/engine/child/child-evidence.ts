@@ -6,10 +6,11 @@ import type { Recorder } from "../recording/recorder.ts";
 import { Evidence } from "../session/evidence.ts";
 import type { Occurrence } from "../session/example.ts";
 import type { Instance } from "../session/instances.ts";
+import { Served } from "../session/served.ts";
 import type { ChildBatch } from "./contract.ts";
 import { occurrenceOf, type Sighting } from "./sightings.ts";
 
-/** At most this many steps, actors and files are remembered, because a test can make up any number of each. */
+/** At most this many actors and files are remembered, because a test can make up any number of each. */
 const MAX_REMEMBERED = 5000;
 /** A test's own client may report any duration, and a start that is further back than this is no valid time. */
 const MAX_AGE_MS = 86_400_000;
@@ -46,7 +47,6 @@ export class ChildEvidence {
   readonly #evidence: Evidence;
   /** The instances of the current batch, by the value of their header. */
   readonly #instances = new Map<string, Instance>();
-  readonly #served = new Map<string, { all: number; readonly byInstance: Map<Instance, number> }>();
   /** The latest iteration with a failure of each VU. */
   readonly #actors = new Map<number, Actor>();
   readonly #files = new Map<string, SightedFile>();
@@ -70,21 +70,16 @@ export class ChildEvidence {
   /** Counts requests of a step whose header had this `value`. Call it for the whole batch before `failed`. */
   served({ scenario, name }: Omit<FailedStep, "status">, value: string, instance: Instance, count: number): void {
     this.#instances.set(value, instance);
-    const key = `${scenario} ${name}`;
-    if (!this.#served.has(key) && this.#served.size >= MAX_REMEMBERED) return;
-    const served = this.#served.getOrInsertComputed(key, () => ({ all: 0, byInstance: new Map() }));
-    served.all += count;
-    served.byInstance.set(instance, (served.byInstance.get(instance) ?? 0) + count);
+    Served.of(this.#series, scenario, name).add(instance, count);
   }
 
   /** Takes the failures that have been counted in `slot`. */
   failed(slot: number, { scenario, name, status }: FailedStep, sightings: readonly Sighting[]): void {
-    const served = this.#served.get(`${scenario} ${name}`);
+    const served = Served.of(this.#series, scenario, name);
     for (const sighting of sightings) {
       const [, durationMs, , , , details] = sighting;
       const [actor, instance] = [this.#actorOf(scenario, sighting), this.#instanceOf(sighting)];
-      // A process whose requests all reach one instance cannot tell how the target spreads the step.
-      const share = instance?.hasSiblings && served ? (served.byInstance.get(instance) ?? 0) / served.all : 0;
+      const share = served.shareOf(instance);
       this.#series.warmUp?.requestTook(durationMs ?? 0);
       if (!this.#evidence.failed(slot, this.#startOf(sighting), actor, instance?.name, share)) continue;
       const placed = this.#series.placed(slot);
@@ -100,8 +95,8 @@ export class ChildEvidence {
   slow({ slowest = [] }: ChildBatch): void {
     for (const [name, sighting] of slowest) {
       const durationMs = sighting[1]!;
-      if (durationMs <= this.#evidence.slowFromMs) continue;
       this.#series.warmUp?.requestTook(durationMs);
+      if (!this.#evidence.isAmongSlowest(durationMs)) continue;
       const actor = this.#withRows(new Actor(sighting[2] ?? undefined, sighting[3] ?? undefined), sighting);
       this.#evidence.addSlow(name, durationMs, this.#occurrenceOf(sighting, 0, actor));
     }

@@ -63,7 +63,7 @@ const HEADER = /^([^\s:]+):[ \t]*(.*?)\r?\n/gm;
 
 export function occurrenceOf(sighting: Sighting, atMs: number, status: number, actor: Actor | undefined): Occurrence {
   const [, durationMs, , , , details] = sighting;
-  const known = { atMs, status, durationMs: durationMs ?? undefined, actor: actor && { ...actor } };
+  const known = { atMs, status, durationMs: durationMs ?? undefined, actor };
   if (details === null) return known;
   const [, origin = "", scheme = CALL_PROTOCOL] = /^(([a-z][\w+.-]*):\/\/[^/?#]*)/i.exec(details.url) ?? [];
   const { headers, start: body, bytes } = messageOf(details.request ?? ["", "", null]);

@@ -192,7 +192,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     exchange.instance = instance;
     operation.noteParties(exchange);
     const isFailed = (exchange.isFailed = operation.record(request, exchange, this.#intendedMs));
-    if (durationMs > this.#evidence.slowFromMs && (exchange.error === null || exchange.error === "timeout"))
+    if (this.#evidence.isAmongSlowest(durationMs) && (exchange.error === null || exchange.error === "timeout"))
       this.#evidence.addSlow(operation.name, durationMs, occurrenceOf(request, exchange, isFailed));
     this.#wait.end(exchange, isFailed);
     if (exchange.traceId !== undefined) tracer?.record(operation, exchange, isFailed);

@@ -5,7 +5,7 @@
 // described, and a slow request only if it is still among the slowest a moment later.
 
 import type { Actor } from "../../common/actor.ts";
-import { type Example, MAX_EXAMPLES, MAX_EXCHANGES_LENGTH, slowest } from "../../metrics/series/example.ts";
+import { type Example, MAX_EXAMPLES, MAX_ALL_EXCHANGES_LENGTH, slowest } from "../../metrics/series/example.ts";
 import { SLOWEST } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../../timing/clock.ts";
@@ -35,7 +35,7 @@ export class Evidence {
   /** Converts the times that this object is given, which are monotonic unless `ofLoad` says otherwise. */
   swarmOf = (atMs: number): number => atMs + Date.now() - monotonicMs();
   /** A request may be among the slowest if it took longer than this. It is infinite outside the load, as in setup. */
-  slowFromMs = Number.POSITIVE_INFINITY;
+  #slowFromMs = Number.POSITIVE_INFINITY;
   readonly #series: Recorder;
   readonly #causes = new Map<number, Cause>();
   #changed: Cause[] = [];
@@ -61,7 +61,7 @@ export class Evidence {
   ofLoad({ samples }: Pick<Plan, "samples">, swarmOf: (atMs: number) => number): this {
     this.keepsSamples = samples !== false;
     this.swarmOf = swarmOf;
-    this.slowFromMs = -1;
+    this.#slowFromMs = -1;
     return this;
   }
 
@@ -81,11 +81,7 @@ export class Evidence {
   /** Takes the failure that was last passed to `failed`. Nothing in `occurrence` but its actor may change later. */
   addExample(occurrence: Occurrence): void {
     const cause = this.#latest!;
-    this.#waiting.push([
-      cause,
-      cause.examples++,
-      { ...occurrence, actor: occurrence.actor && { ...occurrence.actor } },
-    ]);
+    this.#waiting.push([cause, cause.examples++, withOwnActor(occurrence)]);
     this.#describeWaiting();
   }
 
@@ -96,20 +92,24 @@ export class Evidence {
 
   #describe(cause: Cause, rank: number, occurrence: Occurrence): void {
     // A report would drop the others, and the first example of a later cause is worth more than the second of this one.
-    const hasRoom = this.#exchangesLength < (rank === 0 ? 2 : 1) * MAX_EXCHANGES_LENGTH;
+    const hasRoom = this.#exchangesLength < (rank === 0 ? 2 : 1) * MAX_ALL_EXCHANGES_LENGTH;
     const example = this.#exampleOf(occurrence, hasRoom);
     this.#exchangesLength += example.exchange?.length ?? 0;
     this.#series.addExample(cause.slot, JSON.stringify(example));
     this.#series.rewrite(cause.slot, JSON.stringify(cause.votes.spread(this.swarmOf)));
   }
 
-  /** Takes a request that took longer than `slowFromMs`. Nothing in `occurrence` may change later. */
+  /** Callers ask this before they copy a request for `addSlow`, since that takes microseconds. */
+  isAmongSlowest(durationMs: number): boolean {
+    return durationMs > this.#slowFromMs && this.#series.warmUp?.coversNow() !== true;
+  }
+
+  /** Takes a request that `isAmongSlowest`. Nothing in `occurrence` but its actor may change later. */
   addSlow(name: string, durationMs: number, occurrence: Occurrence): void {
-    if (this.#series.warmUp?.coversNow()) return;
-    this.#candidates.push({ ...occurrence, name, durationMs });
+    this.#candidates.push({ ...withOwnActor(occurrence), name, durationMs });
     const all = [...this.#candidates, ...(this.#slowest ?? [])].map((one) => one.durationMs!).sort((a, b) => b - a);
-    this.slowFromMs = all[MAX_EXAMPLES - 1] ?? this.slowFromMs;
-    this.#candidates = this.#candidates.filter((one) => one.durationMs >= this.slowFromMs);
+    this.#slowFromMs = all[MAX_EXAMPLES - 1] ?? this.#slowFromMs;
+    this.#candidates = this.#candidates.filter((one) => one.durationMs >= this.#slowFromMs);
   }
 
   /** Writes what is due at the monotonic time `nowMs`, and by default everything. */
@@ -148,4 +148,9 @@ export class Evidence {
     const id = [atMs, occurrence.actor?.vu ?? 0, this.#serial++].map((part) => part.toString(36)).join("-");
     return { id, atMs, member: "", ...exampleOf(occurrence, this.#series.mask, withExchange && this.keepsSamples) };
   }
+}
+
+/** The iteration may read other rows before its request is described. */
+function withOwnActor(occurrence: Occurrence): Occurrence {
+  return { ...occurrence, actor: occurrence.actor && { ...occurrence.actor } };
 }

@@ -58,7 +58,7 @@ export class StepFailures {
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
     this.#series = series;
     this.#evidence = Evidence.of(series);
-    this.served = Served.of(series, `${scenario} ${name}`);
+    this.served = Served.of(series, scenario, name);
     this.#tags = [...reservedTags({ scenario }), { name: "name", value: name, isReserved }];
     this.#evaluation = evaluation;
   }
@@ -94,7 +94,7 @@ export class StepFailures {
   ): void {
     const [slot, atMs] = [this.#slotOf(0, kind, reason, null), occurrence?.atMs ?? monotonicMs()];
     this.#series.failure(slot);
-    if (this.#evidence.failed(slot, atMs, actor, instance?.name, instance && this.served.shareOf(instance)))
+    if (this.#evidence.failed(slot, atMs, actor, instance?.name, this.served.shareOf(instance)))
       this.#evidence.addExample(occurrence ?? { atMs, status: 0, actor });
   }
 
@@ -139,8 +139,7 @@ export class StepFailures {
     const { traceId, startMs, actor, instance } = exchange;
     if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
     const needsSample = this.#series.failure(slot) && this.#evidence.keepsSamples;
-    const share = instance === undefined ? 0 : this.served.shareOf(instance);
-    if (this.#evidence.failed(slot, startMs, actor, instance?.name, share, this.served))
+    if (this.#evidence.failed(slot, startMs, actor, instance?.name, this.served.shareOf(instance), this.served))
       this.#evidence.addExample({ ...occurrenceOf(request, exchange), durationMs: this.timing?.durationOf(exchange) });
     return needsSample;
   }

@@ -184,8 +184,8 @@ export class MeasuredCall {
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
     const { evidence, name } = this.#series;
-    if (isTimed && !this.#hasRequests && endMs - startMs > evidence.slowFromMs)
-      evidence.addSlow(name, endMs - startMs, { atMs: startMs, status: 0, actor: this.#actor && { ...this.#actor } });
+    if (isTimed && !this.#hasRequests && evidence.isAmongSlowest(endMs - startMs))
+      evidence.addSlow(name, endMs - startMs, { atMs: startMs, status: 0, actor: this.#actor });
     observer?.onCall?.(this.#series.name, endMs - startMs, error);
   }
 }

@@ -21,7 +21,7 @@ export function occurrenceOf(given: PreparedRequest, exchange: Exchange, hasFail
     atMs: startMs,
     status,
     durationMs: endMs - startMs,
-    actor: actor && { ...actor },
+    actor,
     address: peer?.address ? addressOf(peer.address, peer) : undefined,
     instance: instance?.isNamedByHeader ? instance.name : undefined,
     ...sentOf(sent),

@@ -18,17 +18,18 @@ export class Served {
   #total = 0;
 
   /** Returns the same object for a step each time, because each URL of an endpoint has an operation of its own. */
-  static of(series: Recorder, step: string): Served {
+  static of(series: Recorder, scenario: string | number, name: string): Served {
+    const step = `${scenario} ${name}`;
     const known = byRecorder.getOrInsertComputed(series, () => new Map());
     if (known.size >= MAX_SERIES) return known.get(step) ?? new Served();
     return known.getOrInsertComputed(step, () => new Served());
   }
 
-  add({ index }: ServingInstance): void {
+  add({ index }: ServingInstance, requests = 1): void {
     const counts = this.#counts;
     while (counts.length <= index) counts.push(0);
-    counts[index]!++;
-    this.#total++;
+    counts[index]! += requests;
+    this.#total += requests;
   }
 
   addRows(rows: readonly UsedRow[]): void {
@@ -47,8 +48,8 @@ export class Served {
   }
 
   /** Returns 0 if all connections of this thread lead to one instance, since it then cannot tell how the step is spread. */
-  shareOf({ index, hasSiblings }: ServingInstance): number {
-    return hasSiblings ? (this.#counts[index] ?? 0) / Math.max(1, this.#total) : 0;
+  shareOf(instance: ServingInstance | undefined): number {
+    return instance?.hasSiblings ? (this.#counts[instance.index] ?? 0) / Math.max(1, this.#total) : 0;
   }
 }
 

@@ -34,7 +34,7 @@ export const MAX_EXAMPLES = 5;
 /** A report has at most this many examples of failures. It is enough for one of each cause that `MAX_SAMPLES` allows. */
 export const MAX_EXAMPLES_OF_RUN = 1000;
 /** The exchanges of a report's failures have at most this many characters in all. */
-export const MAX_EXCHANGES_LENGTH = 1_000_000;
+export const MAX_ALL_EXCHANGES_LENGTH = 1_000_000;
 /** Each text of an example has at most this many characters. A longer URL is in the exchange. */
 export const MAX_TEXT_LENGTH = 512;
 /** An example names the rows of at most this many files. */

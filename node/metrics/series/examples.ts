@@ -1,6 +1,6 @@
 // Reads and replaces the examples in series, and keeps those of a report within their limits.
 
-import { type Example, MAX_EXAMPLES_OF_RUN, MAX_EXCHANGES_LENGTH, MAX_TEXT_LENGTH } from "./example.ts";
+import { type Example, MAX_EXAMPLES_OF_RUN, MAX_ALL_EXCHANGES_LENGTH, MAX_TEXT_LENGTH } from "./example.ts";
 import type { Series } from "./series.ts";
 
 const NONE: readonly Example[] = [];
@@ -61,7 +61,7 @@ export function withoutExchanges(list: readonly Series[]): readonly Series[] {
 export function withBoundedExamples(list: Series[]): Series[] {
   const failing = list.filter((series) => series.value.type === "failures" && examplesIn(series).length > 0);
   const count = failing.reduce((sum, series) => sum + examplesIn(series).length, 0);
-  if (count <= MAX_EXAMPLES_OF_RUN && exchangesLengthOf(failing) <= MAX_EXCHANGES_LENGTH) return list;
+  if (count <= MAX_EXAMPLES_OF_RUN && exchangesLengthOf(failing) <= MAX_ALL_EXCHANGES_LENGTH) return list;
   // A merge must keep the same examples in any order, so their number is limited in the order of the keys.
   const all = failing.flatMap((series) => examplesIn(series).map((example, rank) => ({ example, rank })));
   const ranked = all.sort((a, b) => a.rank - b.rank).slice(0, MAX_EXAMPLES_OF_RUN);
@@ -69,7 +69,7 @@ export function withBoundedExamples(list: Series[]): Series[] {
   let length = 0;
   for (const { example } of ranked.sort((a, b) => a.rank - b.rank || a.example.atMs - b.example.atMs)) {
     length += example.exchange?.length ?? 0;
-    kept.set(example, length <= MAX_EXCHANGES_LENGTH ? example : withoutExchange(example));
+    kept.set(example, length <= MAX_ALL_EXCHANGES_LENGTH ? example : withoutExchange(example));
   }
   return list.map((series) => {
     if (series.value.type !== "failures") return series;

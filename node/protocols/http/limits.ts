@@ -17,8 +17,8 @@ export const READ_BYTES = 64 * 1024;
 export const FIRST_BODY_BYTES = 1024;
 
 /**
- * This much of an error response is kept for the failure report. It is more than a report shows, so that a
- * credential at the end of that part can be recognised. A higher value would take more memory for each failing request in flight.
+ * This much of an error response is kept for the failure report. It is more than a report shows, so that a credential
+ * at the end of that part can be recognised. A higher value would take more memory for each failing request in flight.
  */
 export const SAMPLE_BYTES = 6144;
 

@@ -4,7 +4,7 @@
 import { isDigit } from "../grammar.ts";
 import { SharedHead } from "./head-text.ts";
 
-/** The parts of a response head that determine message framing and connection reuse, and whether its text is kept. */
+/** The parts of a response head that determine message framing and connection reuse, and whether it sets cookies. */
 export interface HeadFacts {
   status: number;
   /** The minor HTTP version: 0 for HTTP/1.0 and 1 for HTTP/1.1. */
