@@ -1,87 +1,71 @@
-// Defines the row of the run overview that shows a script's custom metrics, and the variables that choose them.
+// Builds a panel for each metric that a run has recorded as scripts do. Grafana repeats a panel for each value of a
+// hidden variable, which lists the run's metrics of one type.
 
+import { VariableHide } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Row } from "./frame.ts";
-import { latest, line, number } from "./panels.ts";
-import { F, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
-import { choice, queryVariable } from "./variables.ts";
+import { latest, line } from "./panels.ts";
+import { F, percentiles, perSecond, SCENARIO } from "./run-queries.ts";
+import { choice, queryVariable, type Variable } from "./variables.ts";
 
-/** Returns a variable that lists the run's metrics of one type, under the names that the script gave them. */
-const metricVariable = (type: string, label: string, ending: string, suffix: string) =>
-  queryVariable(type, label, `label_values({__name__=~"loadswarm_${type}_.*${ending}",${F}}, __name__)`).regex(
-    `/^loadswarm_${type}_(.+?)${suffix}$/`,
+/** `names` is a regular expression for the names that the test gave its metrics. */
+export function metricVariable(type: "counter" | "gauge" | "rate" | "trend", names = ".+"): Variable {
+  const [ending, suffix] = {
+    counter: ["_total"],
+    rate: ["_total"],
+    gauge: [""],
+    trend: ["${trend_ending}", "(?:_bucket)?"],
+  }[type];
+  const series = `{__name__=~"loadswarm_${type}_(?:${names})${ending}",${F}}`;
+  return repeatingVariable(type, `label_values(${series}, __name__)`).regex(
+    `/^loadswarm_${type}_(.+?)${suffix ?? ending}$/`,
   );
+}
 
-export const customVariables = () => [
-  metricVariable("counter", "Counter", "_total", "_total"),
-  metricVariable("gauge", "Gauge", ".", ""),
-  metricVariable("rate", "Rate", "_total", "_total"),
-  // A classic histogram has three names. Only one is listed, because a native trend may end in _count or _sum itself.
-  choice("trend_ending", "last_over_time(loadswarm_event_loop_delay_seconds_count[$__range])", "_bucket", "."),
-  metricVariable("trend", "Trend", "${trend_ending}", "(?:_bucket)?"),
+export const repeatingVariable = (name: string, query: string) =>
+  queryVariable(name, name, query)
+    .hide(VariableHide.HideVariable)
+    .multi(true)
+    .includeAll(true)
+    .current({ text: "All", value: "$__all" });
+
+/** A classic histogram has three names. Only one is listed, because a native trend may end in _count or _sum itself. */
+export const trendEndingVariable = (): Variable =>
+  choice("trend_ending", "last_over_time(loadswarm_event_loop_delay_seconds_count[$__range])", "_bucket", ".*");
+
+export const customVariables = (): Variable[] => [
+  trendEndingVariable(),
+  ...(["counter", "gauge", "rate", "trend"] as const).map((type) => metricVariable(type)),
 ];
 
-const COUNTER = "loadswarm_counter_${counter}_total";
-const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}}`);
+export const COUNTER = "loadswarm_counter_${counter}_total";
+export const TREND = "loadswarm_trend_${trend}";
+const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}${SCENARIO}}`);
 const RATE = "loadswarm_rate_${rate}_total";
-const TREND = "loadswarm_trend_${trend}";
-const PASSED = `,result="pass"`;
 
 export const CUSTOM_METRICS: Row = {
   title: "Custom metrics",
   id: 400,
   isCollapsed: true,
   panels: [
-    number(
-      {
-        title: "Counter $counter: count",
-        description: "Sum over all agents. After a negative amount, an agent's part stays at its highest value.",
-        unit: "locale",
-        width: 6,
-      },
-      total(COUNTER),
-    ),
-    number(
-      {
-        title: "Gauge $gauge (latest)",
-        description: "The highest of the agents' last values in the time range.",
-        unit: "locale",
-        width: 6,
-      },
-      lastInRange(`max(${GAUGE})`),
-    ),
-    number(
-      {
-        title: "Rate $rate: overall",
-        description: "Fraction of the added values that were true or not zero.",
-        unit: "percentunit",
-        decimals: 2,
-        width: 6,
-      },
-      `${total(RATE, PASSED)} / ${total(RATE)}`,
-    ),
-    number(
-      {
-        title: "Trend $trend: p95",
-        description: "The unit is that in which the script recorded the values.",
-        unit: "locale",
-        width: 6,
-      },
-      `histogram_quantile(0.95, sum(rate(${TREND}{${F}}[$__range])))`,
-    ),
     line(
       {
+        id: 405,
         title: "Counter $counter per second",
-        description: "Choose the counter at the top of the dashboard.",
+        description: "After a negative amount, an agent's part stays at its highest value.",
+        noValue: "The test has no counters",
         unit: "locale",
+        repeat: "counter",
       },
-      { expr: perSecond(COUNTER, "", "scenario"), legend: "{{scenario}}" },
+      { expr: perSecond(COUNTER, SCENARIO, "scenario"), legend: "{{scenario}}" },
     ),
     line(
       {
         title: "Gauge $gauge",
         description: "Each agent reports the latest value that it has set, so the lines show their range.",
+        noValue: "The test has no gauges",
         unit: "locale",
         isSigned: true,
+        repeat: "gauge",
       },
       ...["min", "avg", "max"].map((name) => ({ expr: `${name}(${GAUGE})`, legend: name })),
     ),
@@ -89,19 +73,26 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Rate $rate",
         description: "Fraction of the added values that were true or not zero.",
+        noValue: "The test has no rates",
         unit: "percentunit",
         max: 1,
+        repeat: "rate",
       },
-      { expr: `${perSecond(RATE, PASSED, "scenario")} / ${perSecond(RATE, "", "scenario")}`, legend: "{{scenario}}" },
+      {
+        expr: `${perSecond(RATE, `${SCENARIO},result="pass"`, "scenario")} / ${perSecond(RATE, SCENARIO, "scenario")}`,
+        legend: "{{scenario}}",
+      },
     ),
     line(
       {
         title: "Trend $trend",
         description: "Percentiles over all agents, in the unit in which the script recorded the values.",
+        noValue: "The test has no trends",
         unit: "locale",
         isSigned: true,
+        repeat: "trend",
       },
-      ...percentiles(TREND),
+      ...percentiles(TREND, SCENARIO),
     ),
   ],
 };

@@ -3,7 +3,7 @@
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, number, plannedRate, STALE_AFTER } from "./panels.ts";
 import { DURATION, F, REQUESTS } from "./run-queries.ts";
-import { latencyVariable, runVariable, textVariable, totalsVariable } from "./variables.ts";
+import { latencyVariable, textVariable, unfilteredVariable } from "./variables.ts";
 
 /** The p99 and the iteration rate are each computed over one `$step` of the dashboard. */
 const p99 = `histogram_quantile(0.99, sum(rate(${DURATION}{${F}}[$step])))`;
@@ -17,7 +17,6 @@ const wasRunning = (offset: string) =>
  * always appear to fall short of the planned rate.
  */
 const whole = (expr: string) => `(${expr}) and ${wasRunning("$step")} and ${wasRunning(`-${STALE_AFTER}`)}`;
-const over = (fn: string, expr: string) => `${fn}((${expr})[$window:$step])`;
 
 const TARGET: Row = {
   title: "The target",
@@ -33,16 +32,9 @@ const TARGET: Row = {
     ),
     line(
       {
-        title: "Variability of the p99",
-        description:
-          "Standard deviation of the p99 over the window. Peaks suggest garbage collection, backups or noisy neighbours.",
-        unit: "s",
-      },
-      { expr: over("stddev_over_time", p99), legend: "deviation" },
-    ),
-    line(
-      {
+        id: 4,
         title: "Failed requests",
+        width: 6,
         description: "Fraction of the requests in each step that failed.",
         unit: "percentunit",
         limits: [[0.01, "red"]],
@@ -55,6 +47,7 @@ const TARGET: Row = {
     line(
       {
         title: "Iterations in flight",
+        width: 6,
         description:
           "Iterations that have started and not ended. A rising line means that the target is falling behind.",
         unit: "locale",
@@ -79,12 +72,13 @@ const OFFERED: Row = {
     ),
     number(
       {
-        title: "Steps below the planned rate",
+        title: "Steps below the plan",
         description:
           "Complete steps in the selected time range in which less than 98 % of the planned iterations started.",
         unit: "locale",
         width: 6,
         height: 8,
+        colour: "text",
         limits: [
           [1, "orange"],
           [10, "red"],
@@ -100,6 +94,7 @@ const OFFERED: Row = {
         unit: "locale",
         width: 6,
         height: 8,
+        colour: "text",
         limits: [[1, "red"]],
       },
       `ceil(sum(increase(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[$__range])))`,
@@ -112,22 +107,14 @@ const SWARM: Row = {
   id: 10,
   panels: [
     line(
-      {
-        title: "Heap growth",
-        description:
-          "Bytes per second over the window, summed over all agents. Hours above 0 indicate a leak in the generator.",
-        unit: "Bps",
-        isSigned: true,
-      },
-      { expr: over("deriv", `sum(${latest(`nodejs_heap_size_used_bytes{job="loadswarm"}`)})`), legend: "heaps" },
-    ),
-    line(
-      { title: "Memory", description: "Resident memory, summed over all agents.", unit: "bytes" },
+      { id: 12, width: 8, title: "Memory", description: "Resident memory, summed over all agents.", unit: "bytes" },
       { expr: `sum(${latest(`process_resident_memory_bytes{job="loadswarm"}`)})`, legend: "resident" },
     ),
     line(
       {
         title: "Share changes",
+        width: 8,
+        decimals: 0,
         description:
           "Share changes per step at the agent that had the most. Shares change when agents join, leave or are overloaded.",
         unit: "locale",
@@ -135,7 +122,13 @@ const SWARM: Row = {
       { expr: `max(increase(loadswarm_swarm_resplits_total[$step]))`, legend: "changes" },
     ),
     line(
-      { title: "Agents", description: "Agents that pushed metrics within three intervals.", unit: "locale" },
+      {
+        width: 8,
+        decimals: 0,
+        title: "Agents",
+        description: "Agents that pushed metrics within three intervals.",
+        unit: "locale",
+      },
       { expr: `count(${latest("loadswarm_agent_info")})`, legend: "agents" },
     ),
   ],
@@ -144,15 +137,13 @@ const SWARM: Row = {
 export const endurance = () =>
   dashboardOf({
     uid: "loadswarm-endurance",
-    description: "A run of hours or days. Each value covers one step, and trends cover the preceding window.",
+    description: "A run of hours or days. Each value covers one step.",
     from: "now-12h",
     refresh: "5m",
     minStep: "$step",
     variables: [
-      runVariable("run_id", "Run"),
-      totalsVariable(F),
-      latencyVariable(F),
-      textVariable("window", "Window", "1h"),
+      unfilteredVariable(),
+      latencyVariable(),
       // A step holds four pushes even at an interval of 30 s.
       textVariable("step", "Step", "2m"),
     ],

@@ -10,14 +10,18 @@ import {
   DashboardLinkType,
   type Panel,
   RowBuilder,
+  TimePickerBuilder,
   VariableHide,
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { DataqueryBuilder } from "@grafana/grafana-foundation-sdk/prometheus";
-import { DATASOURCE, PUSH_INTERVAL, W } from "./panels.ts";
+import { DATASOURCE, PUSH_INTERVAL } from "./panels.ts";
+import { KEY, REPORT } from "./reports.ts";
+import { runVariables } from "./run-variables.ts";
 import { datasourceVariable, intervalVariables, type Variable } from "./variables.ts";
 
 export interface Row {
-  readonly title: string;
+  /** The first row has no title, which leaves more of the first screen to its panels. */
+  readonly title?: string;
   /**
    * The row has this id, and its panels count on from it, unless they have their own. Links refer to panels by id, so
    * a released panel keeps its id when it moves.
@@ -25,11 +29,14 @@ export interface Row {
   readonly id: number;
   /** Grafana runs the queries of a collapsed row only when the user opens it. */
   readonly isCollapsed?: boolean;
+  /** Grafana shows the row once for each value of this variable. */
+  readonly repeat?: string;
   readonly panels: readonly Builder<Panel>[];
 }
 
 /** These are the dashboards' titles by their uids. A uid never changes, so that links survive an update. */
 const TITLES = {
+  "loadswarm-runs": "Runs",
   "loadswarm-run": "Run overview",
   "loadswarm-swarm": "Swarm health",
   "loadswarm-compare": "Run comparison",
@@ -47,87 +54,62 @@ export interface Description {
   readonly minStep?: string;
   /** A graph of a histogram has about this many points, because each costs as much as dozens of a counter's. */
   readonly histogramPoints?: number;
+  /** Unless this is false, the user chooses a run. */
+  readonly isOfOneRun?: boolean;
+  /** If this is false, the queries name their own times. */
+  readonly hasTimeRange?: boolean;
   readonly variables: readonly Variable[];
   readonly rows: readonly Row[];
 }
 
-/** Each agent counts the membership events that it sees, so a step is marked if the count of any agent has risen in it. */
-const SEEN_BY_ANY = (events: string): string =>
-  `max by(event) (last_over_time(${events}${W}) - last_over_time(${events}${W} offset $__interval)) > 0`;
-/**
- * A joining agent learns about existing runs late, so a run event is marked only if half of the agents see it within a window.
- * Grafana would join the points of that window into a band, so only the first is kept.
- */
-const SEEN_BY_HALF = (events: string): string =>
-  ["", " offset $__interval"]
-    .map((offset) => `quantile by(event) (0.5, increase(${events}${W}${offset})) >= 1`)
-    .join(" unless ");
-
-/** These annotations mark swarm events on every graph. Of two marks at one time, the later in this list is on top. */
-const ANNOTATIONS: readonly (readonly [
-  name: string,
-  colour: string,
-  events: string,
-  heard: (event: string) => string,
-])[] = [
-  ["Shares changed", "gray", "resplit", SEEN_BY_ANY],
-  ["Published", "blue", "run_scheduled", SEEN_BY_HALF],
-  ["Started and ended", "purple", "run_running|run_finished", SEEN_BY_HALF],
-  ["Stopped", "orange", "run_stopped|run_aborted", SEEN_BY_HALF],
-  ["Joined", "green", "joined", SEEN_BY_ANY],
-  ["Left", "yellow", "left", SEEN_BY_ANY],
-  ["Crashed", "red", "lost", SEEN_BY_ANY],
-];
+/** Grafana joins the steps that lie in a period into one mark. Half a step more on each side keeps a short period visible. */
+function periodMarks(name: string, colour: string, sides: string): AnnotationQueryBuilder {
+  const edge = (which: string): string => REPORT.figure("period_time_seconds", `edge="${which}"`, "period");
+  const halfStep = "$__interval_ms / 2000";
+  const isNow = `${edge("start")} <= time() + ${halfStep} and ${edge("end")} > time() - ${halfStep}`;
+  const expr = `max by(period, side, text) (${REPORT.rows("period", sides)} and on(${KEY}, period) (${isNow}))`;
+  return new AnnotationQueryBuilder()
+    .name(name)
+    .datasource(DATASOURCE)
+    .enable(true)
+    .hide(true)
+    .iconColor(colour)
+    .target(new DataqueryBuilder().expr(expr).refId("periods").interval("1s").range())
+    .expr(expr)
+    .step("1s")
+    .titleFormat("{{side}}")
+    // Grafana renders the text of a mark as HTML, and its tags as they are. A period can quote the user's names.
+    .tagKeys("text");
+}
 
 /** Builds a dashboard. It is read-only because edits made in Grafana would be lost when the JSON is regenerated. */
 export function dashboardOf(description: Description): Dashboard {
-  const { uid, from, refresh, minStep = PUSH_INTERVAL, variables, rows } = description;
+  const { uid, from, refresh, isOfOneRun = true, hasTimeRange = true } = description;
+  const isGraphed = isOfOneRun && hasTimeRange;
   const builder = new DashboardBuilder(`Loadswarm / ${TITLES[uid]}`)
     .uid(uid)
     .description(description.description)
-    .tags(["loadswarm"])
+    .tags(isOfOneRun ? ["loadswarm", OF_ONE_RUN] : ["loadswarm"])
     .readonly()
     .tooltip(DashboardCursorSync.Crosshair)
     .time({ from, to: "now" })
+    .timepicker(new TimePickerBuilder().hidden(!hasTimeRange))
     .timezone("browser")
     .refresh(refresh)
-    .links(linksFrom(uid))
+    .links(isOfOneRun ? linksFrom(uid, hasTimeRange) : [])
     .withVariable(datasourceVariable());
-  for (const variable of [...intervalVariables(), ...variables]) builder.withVariable(variable);
-  for (const [name, colour, events, aggregate] of ANNOTATIONS) {
-    const expr = aggregate(`loadswarm_swarm_events_total{event=~"${events}"}`);
-    const target = new DataqueryBuilder().expr(expr).refId("events").interval(minStep).range();
-    builder.annotation(
-      new AnnotationQueryBuilder()
-        // Grafana shows no colour beside a switch, so its name is the key.
-        .name(`${name} (${colour})`)
-        .datasource(DATASOURCE)
-        .enable(true)
-        .hide(false)
-        .iconColor(colour)
-        .target(target)
-        .expr(expr)
-        .step(minStep)
-        .titleFormat("{{event}}"),
-    );
-  }
-  for (const { title, id, isCollapsed, panels } of rows) {
-    const row = new RowBuilder(title).id(id);
-    let lastId = id;
-    const finished = panels.map((one): Builder<Panel> => {
-      const panel = one.build();
-      lastId = panel.id ?? lastId + 1;
-      const built = withSteps({ ...panel, id: lastId }, minStep, description.histogramPoints);
-      return { build: () => built };
-    });
-    if (isCollapsed) for (const panel of finished) row.withPanel(panel);
-    builder.withRow(row);
-    if (!isCollapsed) for (const panel of finished) builder.withPanel(panel);
-  }
+  const variables = [...(isGraphed ? intervalVariables() : []), ...(isOfOneRun ? runVariables() : [])];
+  for (const variable of [...variables, ...description.variables]) builder.withVariable(variable);
+  if (isGraphed)
+    builder
+      .annotation(periodMarks("Trouble of the target", "purple", `side="target"`))
+      .annotation(periodMarks("Other trouble", "orange", `side!="target"`));
+  for (const row of description.rows)
+    addRow(builder, row, { minStep: isGraphed ? PUSH_INTERVAL : "5s", ...description });
   const dashboard = builder.build();
   for (const variable of dashboard.templating.list ?? []) {
-    // A link must not fix a hidden variable, whose value depends on the data. The run is the user's choice.
-    if (variable.hide === VariableHide.HideVariable && variable.name !== "run_id") variable.skipUrlSync = true;
+    // A link must not fix a hidden variable, whose value depends on the data.
+    if (variable.hide === VariableHide.HideVariable) variable.skipUrlSync = true;
     // The builder gives these keys of interval variables to all, but Grafana's schema does not.
     for (const key of ["auto", "auto_min", "auto_count"] as const) delete variable[key];
   }
@@ -136,18 +118,40 @@ export function dashboardOf(description: Description): Dashboard {
   return dashboard;
 }
 
-/** Grafana adds the time range and the variables to each link, and encodes their values. */
-const linksFrom = (uid: string): DashboardLinkBuilder[] =>
-  Object.entries(TITLES)
-    .filter(([other]) => other !== uid)
-    .map(([other, title]) =>
-      new DashboardLinkBuilder(title)
-        .type(DashboardLinkType.Link)
-        .icon("dashboard")
-        .url(`/d/${other}`)
-        .keepTime(true)
-        .includeVars(true),
-    );
+function addRow(builder: DashboardBuilder, row: Row, steps: Description & { readonly minStep: string }): void {
+  const { title, id, isCollapsed, repeat, panels } = row;
+  let lastId = id;
+  const finished = panels.map((one): Builder<Panel> => {
+    const panel = one.build();
+    lastId = panel.id ?? lastId + 1;
+    const built = withSteps({ ...panel, id: lastId }, steps.minStep, steps.histogramPoints);
+    return { build: () => built };
+  });
+  if (title !== undefined) {
+    const header = new RowBuilder(title).id(id);
+    if (repeat !== undefined) header.repeat(repeat);
+    if (isCollapsed) for (const panel of finished) header.withPanel(panel);
+    builder.withRow(header);
+  }
+  if (!isCollapsed) for (const panel of finished) builder.withPanel(panel);
+}
+
+/** The dashboards with this tag link to each other, with the run and the time range. */
+const OF_ONE_RUN = "loadswarm-run";
+
+function linksFrom(uid: string, hasTimeRange: boolean): DashboardLinkBuilder[] {
+  const link = (title: string, url: string) => new DashboardLinkBuilder(title).type(DashboardLinkType.Link).url(url);
+  const wholeRun = link(
+    hasTimeRange ? "Whole run" : "Overview",
+    `/d/${hasTimeRange ? uid : "loadswarm-run"}?from=\${run_from}&to=\${run_to}`,
+  );
+  const others = new DashboardLinkBuilder("More").type(DashboardLinkType.Dashboards).tags([OF_ONE_RUN]);
+  return [
+    link("All runs", "/d/loadswarm-runs?${datasource:queryparam}").icon("dashboard"),
+    wholeRun.icon("bolt").tooltip("Show the time range of this run").includeVars(true),
+    others.asDropdown(true).keepTime(true).includeVars(true),
+  ];
+}
 
 /** Grafana takes `$__rate_interval` from the interval of each query, and ignores that of the panel for it. */
 function withSteps(panel: Panel, interval: string, histogramPoints: number | undefined): Panel {

@@ -8,6 +8,8 @@ generatorOptions:
   annotations:
     grafana_folder: Loadswarm
 configMapGenerator:
+  - name: loadswarm-dashboard-runs
+    files: [json/runs.json]
   - name: loadswarm-dashboard-run-overview
     files: [json/run-overview.json]
   - name: loadswarm-dashboard-swarm-health

@@ -6,9 +6,11 @@ import { endurance } from "./endurance.ts";
 import { protocols } from "./protocols.ts";
 import { runComparison } from "./run-comparison.ts";
 import { runOverview } from "./run-overview.ts";
+import { runs } from "./runs.ts";
 import { swarmHealth } from "./swarm-health.ts";
 
 export const DASHBOARDS: Readonly<Record<string, () => Dashboard>> = {
+  runs,
   "run-overview": runOverview,
   "swarm-health": swarmHealth,
   "run-comparison": runComparison,

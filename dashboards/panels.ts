@@ -3,7 +3,8 @@
 import type { Builder, Dataquery } from "@grafana/grafana-foundation-sdk/cog";
 import * as common from "@grafana/grafana-foundation-sdk/common";
 import {
-  type DynamicConfigValue,
+  FieldColorBuilder,
+  FieldColorModeId,
   MappingType,
   type Panel,
   SpecialValueMatch,
@@ -14,8 +15,9 @@ import {
 import * as heatmap from "@grafana/grafana-foundation-sdk/heatmap";
 import * as prometheus from "@grafana/grafana-foundation-sdk/prometheus";
 import * as stat from "@grafana/grafana-foundation-sdk/stat";
-import * as table from "@grafana/grafana-foundation-sdk/table";
+import * as statetimeline from "@grafana/grafana-foundation-sdk/statetimeline";
 import * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
+import * as trend from "@grafana/grafana-foundation-sdk/trend";
 import { withClassicQuantiles } from "./classic-histograms.ts";
 import { withRatesOfLatestRepeat } from "./latest-repeat.ts";
 
@@ -28,6 +30,8 @@ export const STALE_AFTER = "${stale_seconds}s";
 
 /** This rate window spans four pushes, and Grafana widens it to suit the zoom level. */
 export const W = "[$__rate_interval]";
+/** This window spans little more than two pushes, so that a short outage shows at its full height. */
+export const SHORT = "[${short_seconds}s]";
 /** This window covers the selected time range, and is the same at every step of a graph. */
 export const WHOLE_RANGE = "[$__range] @ end()";
 
@@ -48,12 +52,12 @@ export const topGauges = (selector: string): string =>
  * Queries the planned rate of a run as a mean over a window, so that it lags on a ramp as much as a measured rate does.
  * The agents' rates and shares are added up over the same pushes, so a crashed agent's part is not counted twice.
  */
-export function plannedRate(run: string, window: string): string {
+export function plannedRate(run: string, window: string, more = ""): string {
   const shares = `sum_over_time(loadswarm_swarm_share_ratio${window}) and on(instance) count_over_time(loadswarm_run_info{${run}}${window})`;
-  return `sum(sum_over_time(\${totals}_target_rate{${run}}${window})) / (sum(${shares}) > 0)`;
+  return `sum(sum_over_time(\${totals}_target_rate{${run}${more}}${window})) / (sum(${shares}) > 0)`;
 }
 
-type Limits = readonly (readonly [value: number, colour: string])[];
+export type Limits = readonly (readonly [value: number, colour: string])[];
 
 /** These limits colour a fraction of failures. */
 export const FAILURE_LIMITS: Limits = [
@@ -72,12 +76,11 @@ const COLOURS: Readonly<Record<string, string>> = {
   p50: "green",
   p95: "blue",
   p99: "orange",
-  "p99.9": "purple",
-  "2xx": "green",
-  "3xx": "blue",
-  "4xx": "yellow",
-  "5xx": "dark-red",
-  none: "purple",
+  "p95 of successful": "text",
+  "planned VUs": "text",
+  "active VUs": "purple",
+  base: "text",
+  run: "blue",
 };
 
 export interface Query {
@@ -114,6 +117,8 @@ export interface PanelOptions {
   readonly max?: number;
   /** If true, the axis may extend below 0. */
   readonly isSigned?: boolean;
+  /** Grafana shows the panel once for each value of this variable. */
+  readonly repeat?: string;
 }
 
 const DASHED = [
@@ -122,57 +127,112 @@ const DASHED = [
 ];
 
 /** A percentile or a fraction of no requests is NaN. */
-const NAN_AS_DASH: ValueMapping = {
+export const NAN_AS_DASH: ValueMapping = {
   type: MappingType.SpecialValue,
   options: { match: SpecialValueMatch.NotANumber, result: { text: "–", color: "text" } },
 };
 
+const IS_DASHED = /^(planned.*|base|p95 of successful)$/;
+
 /** Builds a time series panel with one line per series. */
 export function line(options: PanelOptions, ...queries: readonly Query[]): timeseries.PanelBuilder {
+  return asGraph(setUp(new timeseries.PanelBuilder(), options, queries, false), options, queries);
+}
+
+/**
+ * Builds a graph whose x-axis has the seconds that the query `elapsed` returns. Each query is a subquery with its own
+ * times, so the time range plays no part.
+ */
+export function overElapsedTime(
+  options: PanelOptions,
+  elapsed: string,
+  ...lines: readonly Query[]
+): trend.PanelBuilder {
+  const x = "since the start";
+  const panel = setUp(new trend.PanelBuilder(), options, [{ expr: elapsed, legend: x }, ...lines], true);
+  for (const target of panel.build().targets as prometheus.Dataquery[])
+    target.format = prometheus.PromQueryFormat.TimeSeries;
+  return asGraph(panel, options, lines)
+    .withTransformation({ id: "joinByField", options: { byField: "Time", mode: "outer" } })
+    .withTransformation({ id: "organize", options: { excludeByName: { Time: true } } })
+    .xField(x)
+    .overrideByName(x, [{ id: "unit", value: "dthms" }]);
+}
+
+function asGraph<P extends timeseries.PanelBuilder | trend.PanelBuilder>(
+  panel: P,
+  options: PanelOptions,
+  queries: readonly Query[],
+): P {
   // A table beside the graph holds ten names, while a list below it leaves most room for the lines.
-  const isTopTen = queries.some(({ expr }) => expr.includes("topk("));
-  const panel = setUp(new timeseries.PanelBuilder(), options, queries, false)
-    .drawStyle(common.GraphDrawStyle.Line)
-    .lineWidth(1)
-    .fillOpacity(isTopTen ? 0 : 8)
-    .legend(
-      new common.VizLegendOptionsBuilder()
-        .displayMode(isTopTen ? common.LegendDisplayMode.Table : common.LegendDisplayMode.List)
-        .placement(isTopTen ? common.LegendPlacement.Right : common.LegendPlacement.Bottom)
-        .showLegend(true)
-        .calcs(isTopTen ? ["mean", "max"] : ["max"]),
-    )
-    .tooltip(new common.VizTooltipOptionsBuilder().mode(common.TooltipDisplayMode.Multi));
-  for (const [name, fixedColor] of Object.entries(COLOURS)) {
-    const isDrawn = ({ legend }: Query): boolean =>
-      legend === name || (legend === "{{status_class}}" && /^(\dxx|none)$/.test(name));
-    if (!queries.some(isDrawn)) continue;
-    const style = name === "planned" ? DASHED : [];
-    panel.overrideByName(name, [{ id: "color", value: { mode: "fixed", fixedColor } }, ...style]);
+  const isTopTen = queries.some(({ expr }) => expr.includes("topk(10"));
+  const legend = new common.VizLegendOptionsBuilder()
+    .displayMode(isTopTen ? common.LegendDisplayMode.Table : common.LegendDisplayMode.List)
+    .placement(isTopTen ? common.LegendPlacement.Right : common.LegendPlacement.Bottom)
+    .showLegend(true)
+    // A mean of percentiles would be no percentile.
+    .calcs(isTopTen ? ["max"] : []);
+  panel.drawStyle(common.GraphDrawStyle.Line);
+  panel.showPoints(common.VisibilityMode.Never);
+  panel.lineWidth(1);
+  panel.fillOpacity(isTopTen ? 0 : 8);
+  panel.legend(legend);
+  panel.tooltip(new common.VizTooltipOptionsBuilder().mode(common.TooltipDisplayMode.Multi));
+  for (const { legend: name } of queries.filter((query) => query.legend in COLOURS)) {
+    const colour = { id: "color", value: { mode: "fixed", fixedColor: COLOURS[name] } };
+    panel.overrideByName(name, [colour, ...(IS_DASHED.test(name) ? DASHED : [])]);
   }
   if (options.isSigned !== true) panel.min(0);
-  // Grafana would draw a fraction that stays 0 on an axis up to 10,000 %.
-  if (options.unit === "percentunit") panel.axisSoftMax(0.02);
-  if (options.limits === undefined) return panel;
-  return panel.thresholdsStyle(
-    new common.GraphThresholdsStyleConfigBuilder().mode(common.GraphThresholdsStyleMode.Dashed),
-  );
+  // Grafana would draw a line that stays 0 on an axis up to 100, which for a fraction is 10,000 %.
+  const softMax = { percentunit: 0.02, s: 0.001 }[options.unit] ?? (options.decimals === 0 ? 5 : 1);
+  panel.axisSoftMax(options.max ?? softMax);
+  if (options.limits !== undefined)
+    panel.thresholdsStyle(new common.GraphThresholdsStyleConfigBuilder().mode(common.GraphThresholdsStyleMode.Dashed));
+  return panel;
 }
 
 /** Builds a time series panel in which the series are stacked to show parts of a whole. */
 export function stacked(options: PanelOptions, ...queries: readonly Query[]): timeseries.PanelBuilder {
   return line(options, ...queries)
     .stacking(new common.StackingConfigBuilder().mode(common.StackingMode.Normal))
-    .fillOpacity(40);
+    // The top of a stack would outline all that lies below it in its own colour.
+    .lineWidth(0)
+    .fillOpacity(70);
 }
 
 /** Builds a stat panel that shows a single number from an instant query. */
 export function number(options: PanelOptions, expr: string, legend = ""): stat.PanelBuilder {
-  const panel = setUp(new stat.PanelBuilder(), { width: 4, height: 3, ...options }, [{ expr, legend }], true);
+  const panel = setUp(
+    new stat.PanelBuilder(),
+    { width: 4, height: 3, noValue: "–", ...options },
+    [{ expr, legend }],
+    true,
+  );
   return panel
     .mappings([...(options.mappings ?? []), NAN_AS_DASH])
     .reduceOptions(new common.ReduceDataOptionsBuilder().calcs(["lastNotNull"]).values(false))
     .graphMode(common.BigValueGraphMode.None);
+}
+
+/** Builds a stat panel that shows a label of an instant query's series. */
+export function word(options: Omit<PanelOptions, "unit">, expr: string, label: string): stat.PanelBuilder {
+  const field = new common.ReduceDataOptionsBuilder().calcs(["lastNotNull"]).values(false).fields(`/^${label}$/`);
+  return number({ ...options, unit: "string" }, expr).reduceOptions(field);
+}
+
+/** Builds a panel with a bar for each series, whose colour shows the state that `mappings` give each value. */
+export function states(options: Omit<PanelOptions, "unit">, query: Query): statetimeline.PanelBuilder {
+  return setUp(new statetimeline.PanelBuilder(), { ...options, unit: "none" }, [query], false)
+    .mappings(options.mappings ?? [])
+    .colorScheme(new FieldColorBuilder().mode(FieldColorModeId.Fixed))
+    .showValue(common.VisibilityMode.Never)
+    .mergeValues(true)
+    .legend(
+      new common.VizLegendOptionsBuilder()
+        .showLegend(true)
+        .displayMode(common.LegendDisplayMode.List)
+        .placement(common.LegendPlacement.Bottom),
+    );
 }
 
 /** Builds a heatmap panel that shows a histogram over time. `ofRanges` queries the buckets of VictoriaMetrics, which are not cumulative. */
@@ -180,68 +240,15 @@ export function heat(options: PanelOptions, expr: string, ofRanges: string): hea
   const queries = [expr, ofRanges].map((one) => ({ expr: one, legend: "{{le}}" }));
   return setUp(new heatmap.PanelBuilder(), options, queries, false)
     .calculate(false)
+    .cellValues(new heatmap.CellValuesBuilder().unit("reqps"))
     .color(new heatmap.HeatmapColorOptionsBuilder().mode(heatmap.HeatmapColorMode.Scheme).scheme("Oranges").steps(64))
     .yAxis(new heatmap.YAxisConfigBuilder().unit(options.unit));
 }
 
-/** A column has a query, or is the ratio of two other columns, which Grafana computes. */
-export type Column = { readonly name: string; readonly unit: string; readonly limits?: Limits } & (
-  | { readonly expr: string }
-  | { readonly ratio: readonly [dividend: string, divisor: string] }
-);
-
-interface TableOptions extends Omit<PanelOptions, "unit"> {
-  /** The rows are sorted by this column, a label in ascending and a number in descending order. */
-  readonly sortBy?: string;
-}
-
-/** Builds a table panel with a row for each combination of the labels by which the first column is grouped. */
-export function rows(options: TableOptions, ...columns: readonly Column[]): table.PanelBuilder {
-  const queries = columns.flatMap((column) => ("expr" in column ? { expr: column.expr, legend: column.name } : []));
-  // Grafana adds the query's letter to the name of a column only if the panel has several queries.
-  const fieldOf = (name: string): string => {
-    const index = queries.findIndex(({ legend }) => legend === name);
-    if (index < 0) return name;
-    return queries.length === 1 ? "Value" : `Value #${refId(index)}`;
-  };
-  const panel = setUp(new table.PanelBuilder(), { width: 24, unit: "locale", ...options }, queries, true)
-    .mappings([NAN_AS_DASH])
-    .withTransformation({ id: "merge", options: {} });
-  for (const column of columns) {
-    panel.overrideByName(column.name, propertiesOf(column));
-    if (!("ratio" in column)) continue;
-    const [left, right] = column.ratio.map(fieldOf);
-    const binary = { left, operator: "/", right };
-    panel.withTransformation({ id: "calculateField", options: { mode: "binary", binary, alias: column.name } });
-  }
-  const labels = / by\(([^)]*)\)/.exec(queries[0]!.expr)![1]!.split(", ");
-  if (options.sortBy !== undefined)
-    panel.sortBy([
-      new common.TableSortByFieldStateBuilder().displayName(options.sortBy).desc(!labels.includes(options.sortBy)),
-    ]);
-  // The builder adds an empty footer to the options, which Grafana 13 no longer has.
-  delete panel.build().options?.footer;
-  const fields = [...labels, ...columns.map(({ name }) => fieldOf(name))];
-  const indexByName = Object.fromEntries(fields.map((field, i) => [field, i]));
-  const renameByName = Object.fromEntries(queries.map(({ legend }) => [fieldOf(legend), legend]));
-  return panel.withTransformation({
-    id: "organize",
-    options: { excludeByName: { Time: true }, indexByName, renameByName },
-  });
-}
-
-function propertiesOf({ unit, limits }: Column): DynamicConfigValue[] {
-  const properties: DynamicConfigValue[] = [{ id: "unit", value: unit }];
-  if (unit === "percentunit") properties.push({ id: "decimals", value: 2 });
-  if (limits === undefined) return properties;
-  return [
-    ...properties,
-    { id: "thresholds", value: thresholdsOf(limits).build() },
-    { id: "custom.cellOptions", value: { type: "color-text" } },
-  ];
-}
-
-function thresholdsOf(limits: Limits = [], colour = limits.length === 0 ? "text" : "green"): ThresholdsConfigBuilder {
+export function thresholdsOf(
+  limits: Limits = [],
+  colour = limits.length === 0 ? "text" : "green",
+): ThresholdsConfigBuilder {
   const steps = [{ value: null, color: colour }, ...limits.map(([value, color]) => ({ value, color }))];
   return new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(steps);
 }
@@ -259,11 +266,13 @@ interface AnyPanelBuilder extends Builder<Panel> {
   decimals(decimals: number): this;
   max(max: number): this;
   noValue(text: string): this;
+  repeat(variable: string): this;
+  maxPerRow(count: number): this;
   thresholds(thresholds: ThresholdsConfigBuilder): this;
   withTarget(target: Builder<Dataquery>): this;
 }
 
-function setUp<P extends AnyPanelBuilder>(
+export function setUp<P extends AnyPanelBuilder>(
   panel: P,
   options: PanelOptions,
   queries: readonly Query[],
@@ -282,6 +291,7 @@ function setUp<P extends AnyPanelBuilder>(
   if (decimals !== undefined) panel.decimals(decimals);
   if (max !== undefined) panel.max(max);
   if (noValue !== undefined) panel.noValue(noValue);
+  if (options.repeat !== undefined) panel.repeat(options.repeat).maxPerRow(3).span(24);
   // A panel without thresholds would get Grafana's default, which is red from 80 upwards.
   panel.thresholds(thresholdsOf(limits, colour));
   queries.forEach(({ expr, legend, hasExemplars }, i) => {
@@ -298,4 +308,4 @@ function setUp<P extends AnyPanelBuilder>(
   return panel;
 }
 
-const refId = (index: number): string => String.fromCharCode(65 + index);
+export const refId = (index: number): string => String.fromCharCode(65 + index);

@@ -1,62 +1,106 @@
 // Defines the protocols dashboard, which shows one run's messages, streams and calls in protocols other than HTTP.
+// Its rows and panels are repeated for the protocols and metrics that the run has, so the others take no room.
 
+import { LEDGER_METRICS } from "../node/plan/syntax/ledger.ts";
+import { GRPC_METRICS, LLM_METRICS, SSE_METRICS, WS_METRICS } from "../node/plan/syntax/thresholds.ts";
+import { COUNTER, metricVariable, repeatingVariable, TREND, trendEndingVariable } from "./custom-metrics.ts";
 import { dashboardOf, type Row } from "./frame.ts";
-import { latest, line, rows } from "./panels.ts";
+import { FAILURE_LIMITS, latest, line } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
-import { countVariables, runVariable } from "./variables.ts";
+import { labelColumns, rows } from "./tables.ts";
+import { countVariables } from "./variables.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
-const DURATION = "loadswarm_operation_duration_seconds";
-const BY_METHOD = "protocol, method";
-const PUBLISH = `,method="PUBLISH"`;
-const GRPC = `,protocol="grpc"`;
+const PROTOCOL = `,protocol="\${protocol}"`;
+const NO_OPERATIONS = "The run has used only HTTP in this time range";
 
 /** Drivers record their metrics as scripts do, so these are exported like custom metrics, with trends in milliseconds. */
-const counter = (metric: string) => perSecond(`loadswarm_counter_${metric}_total`);
-const trend = (metric: string) => percentiles(`loadswarm_trend_${metric}`);
+const OF_DRIVERS = [
+  ...Object.entries({ ...LEDGER_METRICS, ...WS_METRICS, ...SSE_METRICS, ...GRPC_METRICS }),
+  ...LLM_METRICS,
+];
+const namesOf = (type: string): string => OF_DRIVERS.flatMap(([name, own]) => (own === type ? name : [])).join("|");
 
-const ALL: Row = {
-  title: "All protocols other than HTTP",
+const operations = (more = ""): string => total(OPERATIONS, PROTOCOL + more, "method");
+
+const EACH_PROTOCOL: Row = {
+  title: "Protocol $protocol",
   id: 1,
+  repeat: "protocol",
   panels: [
     line(
       {
         title: "Operations per second",
         description:
-          "Calls, messages and commands that ended, failed ones included. socket stands for TCP, TLS and UDP, and call for what a script has measured, by its name.",
+          "Calls, messages and commands that ended. socket stands for TCP, TLS and UDP, and call for what a script has measured.",
+        noValue: NO_OPERATIONS,
         unit: "ops",
+        width: 8,
       },
-      { expr: perSecond(OPERATIONS, "", BY_METHOD), legend: "{{protocol}} {{method}}" },
+      { expr: perSecond(OPERATIONS, PROTOCOL, "method"), legend: "{{method}}" },
+      { expr: perSecond(OPERATIONS, PROTOCOL + FAILED), legend: "failed" },
     ),
     line(
       {
-        title: "Failed operations",
-        description: "Fraction of the operations that failed. The run overview shows the steps and the causes.",
-        unit: "percentunit",
-        limits: [[0.01, "red"]],
-      },
-      {
-        expr: `(${perSecond(OPERATIONS, FAILED, "protocol")} or 0 * ${perSecond(OPERATIONS, "", "protocol")}) / ${perSecond(OPERATIONS, "", "protocol")}`,
-        legend: "{{protocol}}",
-      },
-    ),
-    line(
-      {
+        id: 4,
         title: "Operation duration (p95)",
         description:
           "Time until the reply or acknowledgement that the step waits for. A step that waits for none ends when its bytes are written.",
+        noValue: NO_OPERATIONS,
         unit: "s",
+        width: 8,
       },
-      { expr: `histogram_quantile(0.95, ${perSecond(DURATION, "", BY_METHOD)})`, legend: "{{protocol}} {{method}}" },
+      {
+        expr: `histogram_quantile(0.95, ${perSecond("loadswarm_operation_duration_seconds", PROTOCOL, "method")})`,
+        legend: "{{method}}",
+      },
     ),
     rows(
-      { title: "Operations", description: "Operations that ended, by protocol and method.", width: 12 },
-      { name: "operations", unit: "locale", expr: total(OPERATIONS, "", BY_METHOD) },
+      {
+        title: "Operations",
+        description: "Operations that ended in the time range.",
+        noValue: NO_OPERATIONS,
+        width: 8,
+      },
+      ...labelColumns("method"),
+      { name: "count", expr: operations(), widthPx: 90 },
       {
         name: "failed",
-        unit: "locale",
-        expr: `${total(OPERATIONS, FAILED, BY_METHOD)} or 0 * ${total(OPERATIONS, "", BY_METHOD)}`,
+        expr: `(${operations(FAILED)} or 0 * ${operations()}) / ${operations()}`,
+        unit: "percentunit",
+        limits: FAILURE_LIMITS,
+        colour: "text",
+        widthPx: 80,
       },
+    ),
+  ],
+};
+
+const NO_STREAMS = "The run has no sessions, streams or subscribers";
+
+const STREAMS: Row = {
+  title: "Sessions, streams and messages",
+  id: 11,
+  panels: [
+    line(
+      {
+        title: "$counter per second",
+        description: "A counter of the run's summary, over all agents. Tokens are added when their stream ends.",
+        noValue: NO_STREAMS,
+        unit: "suffix:/s",
+        repeat: "counter",
+      },
+      { expr: perSecond(COUNTER), legend: "all agents" },
+    ),
+    line(
+      {
+        title: "$trend",
+        description: "A time of the run's summary, over all agents. A session is counted when it ends.",
+        noValue: NO_STREAMS,
+        unit: "ms",
+        repeat: "trend",
+      },
+      ...percentiles(TREND),
     ),
   ],
 };
@@ -65,37 +109,22 @@ const ALL: Row = {
 const delivery = (result: string) =>
   `max by(request) (${latest(`loadswarm_delivery_messages{${F},result="${result}"}`)})`;
 const UNDELIVERED = ["missing", "duplicated", "unobserved"];
+const NO_SUBSCRIBERS = "The run has no subscribers";
 
-const BROKERS: Row = {
-  title: "Brokers: MQTT, NATS, AMQP and Kafka",
+const DELIVERY: Row = {
+  title: "Delivery to subscribers",
   id: 6,
+  isCollapsed: true,
   panels: [
     line(
       {
-        title: "Messages published and received",
-        description:
-          "A message counts as published when its step succeeds, at the acknowledgement level of that step. It counts as received once for each subscriber that gets it.",
-        unit: "mps",
-      },
-      { expr: perSecond(OPERATIONS, `${PUBLISH},outcome="ok"`, "protocol"), legend: "published, {{protocol}}" },
-      { expr: counter("messages_received"), legend: "received" },
-    ),
-    line(
-      {
-        title: "End-to-end latency",
-        description:
-          "Time from publishing a message until a subscriber in the swarm received it. The agents' clocks may add or remove up to the clock error.",
-        unit: "ms",
-      },
-      ...trend("message_e2e_latency"),
-      { expr: `1000 * max(${latest(`loadswarm_delivery_clock_error_seconds{${F}}`)})`, legend: "clock error" },
-    ),
-    line(
-      {
+        id: 9,
         title: "Missing and duplicated messages (since start)",
         description:
           "Unobserved messages are in flight, or were published while a subscriber was not listening. A loss at the end of a stream shows when the run has ended.",
+        noValue: NO_SUBSCRIBERS,
         unit: "locale",
+        decimals: 0,
       },
       ...UNDELIVERED.map((result) => ({ expr: `sum(${delivery(result)})`, legend: result })),
     ),
@@ -103,135 +132,11 @@ const BROKERS: Row = {
       {
         title: "Delivery by subscription (since start)",
         description: "The latest counts of each subscribe step. After the run they equal those of the summary.",
+        noValue: NO_SUBSCRIBERS,
         width: 12,
       },
-      ...["received", ...UNDELIVERED].map((name) => ({ name, unit: "locale", expr: lastInRange(delivery(name)) })),
-    ),
-  ],
-};
-
-const WEBSOCKET: Row = {
-  title: "WebSocket",
-  id: 11,
-  panels: [
-    line(
-      { title: "WebSocket messages", description: "k6's ws_msgs_sent and ws_msgs_received per second.", unit: "mps" },
-      { expr: counter("ws_msgs_sent"), legend: "sent" },
-      { expr: counter("ws_msgs_received"), legend: "received" },
-    ),
-    line(
-      { title: "WebSocket sessions", description: "New sessions per second (ws_sessions).", unit: "ops" },
-      { expr: counter("ws_sessions"), legend: "started" },
-    ),
-    line(
-      {
-        title: "WebSocket connection time",
-        description: "Time until the opening handshake has ended (ws_connecting).",
-        unit: "ms",
-      },
-      ...trend("ws_connecting"),
-    ),
-    line(
-      {
-        title: "WebSocket session duration",
-        description: "How long sessions lasted, counted when they end (ws_session_duration).",
-        unit: "ms",
-      },
-      ...trend("ws_session_duration"),
-    ),
-  ],
-};
-
-const SSE: Row = {
-  title: "Server-sent events",
-  id: 16,
-  panels: [
-    line(
-      { title: "Events", description: "Events received per second (sse_events).", unit: "mps", width: 8 },
-      { expr: counter("sse_events"), legend: "received" },
-    ),
-    line(
-      {
-        title: "Time to first event",
-        description: "Time from the start of a request to its first event (sse_time_to_first_event).",
-        unit: "ms",
-        width: 8,
-      },
-      ...trend("sse_time_to_first_event"),
-    ),
-    line(
-      {
-        title: "Time between events",
-        description: "Time from one event of a stream to the next (sse_time_between_events).",
-        unit: "ms",
-        width: 8,
-      },
-      ...trend("sse_time_between_events"),
-    ),
-  ],
-};
-
-const GRPC_CALLS: Row = {
-  title: "gRPC",
-  id: 20,
-  panels: [
-    line(
-      {
-        title: "gRPC call duration",
-        description: "Time from the start of a call to its status. A stream counts as one call.",
-        unit: "s",
-        width: 8,
-      },
-      ...percentiles(DURATION, GRPC),
-    ),
-    line(
-      { title: "gRPC streams", description: "New streams per second (grpc_streams).", unit: "ops", width: 8 },
-      { expr: counter("grpc_streams"), legend: "started" },
-    ),
-    line(
-      {
-        title: "gRPC stream messages",
-        description: "k6's grpc_streams_msgs_sent and grpc_streams_msgs_received per second.",
-        unit: "mps",
-        width: 8,
-      },
-      { expr: counter("grpc_streams_msgs_sent"), legend: "sent" },
-      { expr: counter("grpc_streams_msgs_received"), legend: "received" },
-    ),
-  ],
-};
-
-const TOKENS: Row = {
-  title: "Model servers",
-  id: 24,
-  panels: [
-    line(
-      {
-        title: "Tokens per second",
-        description: "The server's own counts, added when a stream ends (llm_input_tokens and llm_output_tokens).",
-        unit: "locale",
-        width: 8,
-      },
-      { expr: counter("llm_input_tokens"), legend: "input" },
-      { expr: counter("llm_output_tokens"), legend: "output" },
-    ),
-    line(
-      {
-        title: "Time to first token",
-        description: "Time from the start of a request to its first event with content (llm_time_to_first_token).",
-        unit: "ms",
-        width: 8,
-      },
-      ...trend("llm_time_to_first_token"),
-    ),
-    line(
-      {
-        title: "Time per output token",
-        description: "Mean time of each stream for a token after its first (llm_time_per_output_token).",
-        unit: "ms",
-        width: 8,
-      },
-      ...trend("llm_time_per_output_token"),
+      ...labelColumns("request"),
+      ...["received", ...UNDELIVERED].map((name) => ({ name, expr: lastInRange(delivery(name)) })),
     ),
   ],
 };
@@ -239,10 +144,16 @@ const TOKENS: Row = {
 export const protocols = () =>
   dashboardOf({
     uid: "loadswarm-protocols",
-    description: "One run: messages, streams and calls. The row of a protocol that the run does not use stays empty.",
+    description: "One run: its messages, streams and calls in protocols other than HTTP.",
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    variables: [runVariable("run_id", "Run"), ...countVariables(F, `${OPERATIONS}{${F}}`)],
-    rows: [ALL, BROKERS, WEBSOCKET, SSE, GRPC_CALLS, TOKENS],
+    variables: [
+      ...countVariables(F, `${OPERATIONS}{${F}}`),
+      repeatingVariable("protocol", `label_values(${OPERATIONS}{${F}}, protocol)`),
+      trendEndingVariable(),
+      metricVariable("counter", namesOf("counter")),
+      metricVariable("trend", namesOf("trend")),
+    ],
+    rows: [EACH_PROTOCOL, STREAMS, DELIVERY],
   });

@@ -1,11 +1,12 @@
 // Defines the closed rows of the run overview that show what fails in a run.
 
 import type { Row } from "./frame.ts";
-import { latest, line, number, rows, stacked, topRates, topTen, WHOLE_RANGE } from "./panels.ts";
-import { F, FAILED, lastInRange, mergedRate, NAMED_REQUESTS, perSecond, total } from "./run-queries.ts";
+import { line, stacked, topTen, WHOLE_RANGE } from "./panels.ts";
+import { F, FAILED, mergedRate, NAMED, NAMED_REQUESTS, perSecond, REQUEST, SCENARIO, total } from "./run-queries.ts";
+import { labelColumns, rows } from "./tables.ts";
 
-const NAMED_FAILED = `${FAILED},request!=""`;
-const MOST_FAILED = `sum by(request) (rate(${NAMED_REQUESTS}{${F}${NAMED_FAILED}}${WHOLE_RANGE})) or ${mergedRate(FAILED, "$__range", " @ end()")}`;
+const NAMED_FAILED = NAMED + FAILED;
+const MOST_FAILED = `sum by(request) (rate(${NAMED_REQUESTS}{${F}${NAMED_FAILED}}${WHOLE_RANGE})) or ${mergedRate(REQUEST + FAILED, "$__range", " @ end()")}`;
 
 export const FAILURES: Row = {
   title: "Failures by step and cause",
@@ -20,7 +21,10 @@ export const FAILURES: Row = {
         unit: "reqps",
       },
       {
-        expr: topTen(`${perSecond(NAMED_REQUESTS, NAMED_FAILED, "request")} or ${mergedRate(FAILED)} > 0`, MOST_FAILED),
+        expr: topTen(
+          `${perSecond(NAMED_REQUESTS, NAMED_FAILED, "request")} or ${mergedRate(REQUEST + FAILED)} > 0`,
+          MOST_FAILED,
+        ),
         legend: "{{request}}",
       },
     ),
@@ -32,7 +36,7 @@ export const FAILURES: Row = {
         noValue: "No iteration failed",
         unit: "ops",
       },
-      { expr: perSecond("loadswarm_iterations_failed_total", "", "kind"), legend: "{{kind}}" },
+      { expr: perSecond("loadswarm_iterations_failed_total", SCENARIO, "kind"), legend: "{{kind}}" },
     ),
     rows(
       {
@@ -41,11 +45,14 @@ export const FAILURES: Row = {
           "none means no response, or a status that is not HTTP's. In lean detail the steps are counted together.",
         width: 12,
         sortBy: "failed",
+        noValue: "No request failed",
       },
+      ...labelColumns("request"),
+      { name: "class", label: "status_class", widthPx: 70 },
+      { name: "status", label: "status", widthPx: 80 },
       {
         name: "failed",
-        unit: "locale",
-        expr: `${total("loadswarm_requests_total", FAILED, "request, status_class")} > 0`,
+        expr: `${total("loadswarm_requests_total", REQUEST + FAILED, "request, status_class, status")} > 0`,
       },
     ),
     rows(
@@ -54,64 +61,39 @@ export const FAILURES: Row = {
         description: "Why requests got no complete response. In lean detail the steps are counted together.",
         width: 12,
         sortBy: "errors",
-      },
-      { name: "errors", unit: "locale", expr: `${total("loadswarm_errors_total", "", "request, kind")} > 0` },
-    ),
-    stacked(
-      {
-        id: 13,
-        title: "Errors",
-        description:
-          "The ten most frequent reasons for a missing or incomplete response. generator means that an agent ran out of ports, file descriptors or memory.",
         noValue: "No errors",
-        unit: "reqps",
-        width: 24,
       },
-      { expr: topRates((window) => `sum by(kind) (rate(\${totals}_errors_total{${F}}${window}))`), legend: "{{kind}}" },
+      ...labelColumns("request", "kind"),
+      { name: "errors", expr: `${total("loadswarm_errors_total", REQUEST, "request, kind")} > 0` },
     ),
   ],
 };
 
-const checks = (result: string): string => total("loadswarm_checks_total", `,result="${result}"`, "scenario, check");
+const checks = (result: string): string =>
+  total("loadswarm_checks_total", `${SCENARIO},result="${result}"`, "scenario, check");
 
-export const CHECKS_AND_THRESHOLDS: Row = {
-  title: "Checks and thresholds",
+export const CHECKS: Row = {
+  title: "Checks",
   id: 700,
   isCollapsed: true,
   panels: [
     rows(
-      { id: 29, title: "Checks", description: "How often each check of the plan passed and failed.", sortBy: "failed" },
+      {
+        id: 29,
+        title: "Checks",
+        description: "How often each check of the plan passed and failed.",
+        sortBy: "failed",
+        noValue: "The test has no checks",
+      },
+      ...labelColumns("check", "scenario"),
       { name: "passed", unit: "locale", expr: `${checks("pass")} or 0 * ${checks("fail")}` },
-      { name: "failed", unit: "locale", expr: `${checks("fail")} or 0 * ${checks("pass")}`, limits: [[1, "orange"]] },
-    ),
-    line(
       {
-        id: 26,
-        title: "Each threshold (since start)",
-        description: "1 while a threshold of the plan passes, and 0 while it is crossed, even if it only warns.",
-        noValue: "The plan has no thresholds",
+        name: "failed",
         unit: "locale",
-        max: 1,
-        width: 18,
-      },
-      { expr: `min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`, legend: "{{threshold}}" },
-      {
-        expr: `1 - max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`,
-        legend: "{{threshold}} (warn)",
-      },
-    ),
-    number(
-      {
-        id: 102,
-        title: "Warnings (since start)",
-        description: "Crossed thresholds with the level warn, as last evaluated. They do not fail the run.",
-        noValue: "None",
-        unit: "locale",
-        width: 6,
-        height: 8,
+        expr: `${checks("fail")} or 0 * ${checks("pass")}`,
+        colour: "text",
         limits: [[1, "orange"]],
       },
-      `sum(${lastInRange(`max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`)})`,
     ),
   ],
 };

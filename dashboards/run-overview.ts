@@ -2,30 +2,29 @@
 
 import { CUSTOM_METRICS, customVariables } from "./custom-metrics.ts";
 import { dashboardOf, type Row } from "./frame.ts";
-import { heat, latest, line, number, rows, stacked, topGauges, topTen, W, WHOLE_RANGE } from "./panels.ts";
-import { requestColumns } from "./request-columns.ts";
-import { FAILURES_AND_AGENTS, LOAD_AND_LATENCY } from "./run-answers.ts";
-import { CHECKS_AND_THRESHOLDS, FAILURES } from "./run-failures.ts";
-import { DROPPED, DURATION, F, ITERATIONS, NAMED_DURATION, perSecond, total } from "./run-queries.ts";
+import { heat, latest, line, stacked, topGauges, topTen, W, WHOLE_RANGE } from "./panels.ts";
+import { equals, withMatch } from "./promql.ts";
+import { REQUEST_COLUMNS } from "./request-columns.ts";
+import { FAILURES_AND_AGENTS, FIRST_SCREEN } from "./run-answers.ts";
+import { CHECKS, FAILURES } from "./run-failures.ts";
+import { DROPPED, DURATION, F, NAMED_DURATION, perSecond, REQUEST, SCENARIO } from "./run-queries.ts";
+import { filterVariables } from "./run-variables.ts";
 import { BY_ZONE } from "./run-zones.ts";
+import { rows } from "./tables.ts";
 import {
   countVariables,
-  equals,
   latencyVariable,
-  namedP95Variable,
   namedVariable,
-  runVariable,
+  percentileScopeVariable,
   totalsVariable,
 } from "./variables.ts";
 
-const duration = (name = DURATION) => `rate(${name}{${F}}${W})`;
-/** Selects the buckets of VictoriaMetrics, such as "5.000e-01...5.221e-01", that begin at 0.5 or above. */
-const FROM_HALF_SECOND = ',vmrange=~"([5-9][.][0-9]+e-01|[1-9][.][0-9]+e[+][0-9]+)[.]{3}.*"';
-const buckets = (more = "") => `rate(${DURATION}_bucket{${F}${more}}${W})`;
+const duration = (name = DURATION) => `rate(${name}{${F}${REQUEST}}${W})`;
+const buckets = (more = "") => `rate(${DURATION}_bucket{${F}${REQUEST}${more}}${W})`;
 
 const namedP95 = (window: string): string =>
-  `histogram_quantile(0.95, sum by(request) (rate(${NAMED_DURATION}{${F}}${window})))`;
-const MERGED_P95 = `loadswarm_swarm_request_duration_seconds{${F},quantile="0.95"}`;
+  `histogram_quantile(0.95, sum by(request) (rate(${NAMED_DURATION}{${F}${REQUEST}}${window})))`;
+const MERGED_P95 = `loadswarm_swarm_request_duration_seconds{${F}${REQUEST},quantile="0.95"}`;
 /** Each agent's own series are preferred, because their percentiles follow the time range. */
 const p95Or = (window: string, merged: string): string =>
   `${namedP95(window)} or (max by(request) (${merged}) unless on() ${equals("named", "loadswarm")})`;
@@ -37,18 +36,19 @@ const ENDPOINTS: Row = {
     rows(
       {
         id: 28,
-        title: "Requests",
+        title: "Requests (percentiles ${scope})",
         description:
-          "Covers the selected time range. Above ten agents, the percentiles are those since the start of the run, as their titles say.",
+          "Covers the selected time range. Above ten agents or with classic histograms, the percentiles are those of the summary.",
         sortBy: "failed",
       },
-      ...requestColumns(F, "request, scenario", "request"),
+      ...REQUEST_COLUMNS,
     ),
     line(
       {
         id: 35,
-        title: "Duration by request (${named_p95})",
-        description: "The ten slowest requests. With classic histograms, one line stands for all of them.",
+        title: "Duration by request (p95)",
+        description:
+          "The ten slowest requests. Above ten agents, each point covers the run since its start. With classic histograms, one line stands for all of them.",
         unit: "s",
       },
       {
@@ -61,12 +61,11 @@ const ENDPOINTS: Row = {
         id: 20,
         title: "Request duration heatmap",
         description:
-          "A cell's colour shows how many requests took that long. Two bands indicate two kinds of response, such as cached and uncached.",
+          "A cell's colour shows how many requests a second took that long. Two bands indicate two kinds of response, such as cached and uncached.",
         unit: "s",
       },
       `sum(${duration()}) or sum by(le) (${buckets(',le!=""')})`,
-      // The replacement is "$1", with its dollar sign escaped so that it is not taken for a variable.
-      `label_replace(sum by(vmrange) (${buckets(',vmrange!=""')}), "le", "\\x241", "vmrange", ".*[.]{3}(.*)")`,
+      withMatch(`sum by(vmrange) (${buckets(',vmrange!=""')})`, "le", "$1", "vmrange", ".*[.]{3}(.*)"),
     ),
   ],
 };
@@ -97,7 +96,7 @@ const LATENCY_DETAILS: Row = {
         unit: "s",
       },
       {
-        expr: `histogram_quantile(0.95, sum by(phase) (rate(loadswarm_request_phase_duration_seconds{${F}}${W})))`,
+        expr: `histogram_quantile(0.95, sum by(phase) (rate(loadswarm_request_phase_duration_seconds{${F}${SCENARIO}}${W})))`,
         legend: "{{phase}}",
       },
     ),
@@ -107,23 +106,15 @@ const LATENCY_DETAILS: Row = {
         description:
           "Delay from the intended to the actual start of an iteration. Above 2 ms the generator is strained, and an iteration is dropped once it is 1 s late, unless the plan sets lateLimit.",
         unit: "s",
+        width: 24,
         limits: [
           [0.002, "orange"],
           [0.05, "red"],
         ],
       },
-      { expr: `histogram_quantile(0.99, sum(rate(loadswarm_request_start_delay_seconds{${F}}${W})))`, legend: "p99" },
-    ),
-    line(
       {
-        title: "Slower than half a second",
-        description: "Fraction of requests that miss a service level of 500 ms.",
-        unit: "percentunit",
-        limits: [[0.01, "red"]],
-      },
-      {
-        expr: `1 - (histogram_fraction(0, 0.5, sum(${duration()})) or sum(${buckets(',le="0.5"')}) / sum(${buckets(',le="+Inf"')})) or (sum(${buckets(FROM_HALF_SECOND)}) or vector(0)) / sum(${buckets(',vmrange!=""')})`,
-        legend: "above 500 ms",
+        expr: `histogram_quantile(0.99, sum(rate(loadswarm_request_start_delay_seconds{${F}${SCENARIO}}${W})))`,
+        legend: "p99",
       },
     ),
   ],
@@ -143,7 +134,7 @@ const GENERATOR: Row = {
         noValue: "No iteration was dropped",
         unit: "suffix:/s",
       },
-      { expr: perSecond(DROPPED, "", "reason"), legend: "{{reason}}" },
+      { expr: perSecond(DROPPED, SCENARIO, "reason"), legend: "{{reason}}" },
     ),
     line(
       {
@@ -153,14 +144,17 @@ const GENERATOR: Row = {
           "Iterations that have started and not ended. A rising line means that the target is falling behind.",
         unit: "locale",
       },
-      { expr: `sum by(scenario) (${latest(`loadswarm_iterations_in_flight{${F}}`)})`, legend: "{{scenario}}" },
+      {
+        expr: `sum by(scenario) (${latest(`loadswarm_iterations_in_flight{${F}${SCENARIO}}`)})`,
+        legend: "{{scenario}}",
+      },
     ),
     line(
       {
         id: 14,
         title: "Generator verdict",
         description:
-          "The ten worst agents. 0: ok. 1: strained. 2: the generator is the bottleneck, so the results show its speed, not the target's.",
+          "The ten worst agents in the second before each push. The summary also judges the whole run. 0: ok. 1: strained. 2: the generator is the bottleneck, so the results show its speed, not the target's.",
         unit: "locale",
         max: 2,
         limits: [
@@ -168,7 +162,7 @@ const GENERATOR: Row = {
           [2, "red"],
         ],
       },
-      { expr: topGauges(`\${totals}_generator_verdict{${F}}`), legend: "{{instance}}" },
+      { expr: topGauges(`loadswarm_agent_generator_verdict{${F}}`), legend: "{{instance}}" },
     ),
     line(
       {
@@ -181,7 +175,7 @@ const GENERATOR: Row = {
         limits: [[0.9, "red"]],
       },
       {
-        expr: topGauges(`\${totals}_load_thread_utilization_ratio{${F}}`),
+        expr: topGauges(`loadswarm_agent_load_thread_utilization_ratio{${F}}`),
         legend: "{{instance}}",
       },
     ),
@@ -193,18 +187,8 @@ const NETWORK: Row = {
   id: 18,
   isCollapsed: true,
   panels: [
-    number(
-      {
-        id: 7,
-        title: "Bytes received",
-        description: "Sum over all agents, headers included.",
-        unit: "bytes",
-        height: 8,
-      },
-      total("loadswarm_received_bytes_total"),
-    ),
     line(
-      { id: 25, title: "Throughput", description: "Bits per second over all agents.", unit: "bps", width: 10 },
+      { id: 25, title: "Throughput", description: "Bits per second over all agents.", unit: "bps" },
       { expr: `8 * sum(rate(loadswarm_received_bytes_total{${F}}${W}))`, legend: "received" },
       { expr: `8 * sum(rate(loadswarm_sent_bytes_total{${F}}${W}))`, legend: "sent" },
     ),
@@ -215,7 +199,6 @@ const NETWORK: Row = {
         description:
           "Open connections, requests in flight, and new connections per second. One new connection per request means that the target closes each after one response.",
         unit: "locale",
-        width: 10,
       },
       { expr: `sum(${latest("loadswarm_connections_open")})`, legend: "open" },
       { expr: `sum(${latest("loadswarm_requests_in_flight")})`, legend: "requests in flight" },
@@ -267,25 +250,25 @@ const TARGET: Row = {
 export const runOverview = () =>
   dashboardOf({
     uid: "loadswarm-run",
-    description: "One run: the planned load, the load that was sent, and how the target responded.",
+    description: "One run: its verdict, the load that was sent, and how the target responded.",
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
     variables: [
-      runVariable("run_id", "Run"),
-      totalsVariable(F),
-      namedVariable(F),
-      namedP95Variable(),
-      latencyVariable(F),
-      ...countVariables(F, `${ITERATIONS}{${F}}`, `loadswarm_swarm_events_total{event="lost"}`),
+      ...filterVariables(),
+      totalsVariable(),
+      namedVariable(),
+      percentileScopeVariable(),
+      latencyVariable(),
+      ...countVariables(F, `loadswarm_agent_iterations_total{${F}}`),
       ...customVariables(),
     ],
     rows: [
-      LOAD_AND_LATENCY,
+      FIRST_SCREEN,
       FAILURES_AND_AGENTS,
       ENDPOINTS,
       FAILURES,
-      CHECKS_AND_THRESHOLDS,
+      CHECKS,
       LATENCY_DETAILS,
       GENERATOR,
       NETWORK,

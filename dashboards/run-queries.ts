@@ -7,7 +7,17 @@ import { PUSH_INTERVAL, type Query, W } from "./panels.ts";
 export const F = `run_id="$run_id"`;
 export const FAILED = `,outcome="fail"`;
 
-/** Hidden variables complete these names (variables.ts). Only the last two have the label `request`. */
+/**
+ * Grafana does not escape quotes in a variable's value, so the filters are raw strings. A value ends before its name's
+ * first backtick (run-variables.ts), which is \x60. When all are chosen, a series without the label matches too.
+ */
+const filter = (label: string): string => `,${label}=~\`\${${label}:regex}|\${${label}:regex}\\x60.*\``;
+export const SCENARIO = filter("scenario");
+export const REQUEST = SCENARIO + filter("request");
+/** In lean detail, an agent's own series have no names. */
+export const NAMED = `${REQUEST},request!=""`;
+
+/** Hidden variables complete these names (variables.ts). The first four have names only if the user has set a filter. */
 export const ITERATIONS = "${totals}_iterations_total";
 export const DROPPED = "${totals}_iterations_dropped_total";
 export const REQUESTS = "${totals}_requests_total";
@@ -18,8 +28,8 @@ export const NAMED_DURATION = "${named}_request_duration_seconds";
 /** Queries how much a counter of the run has grown in the time range. */
 export const total = (name: string, more = "", labels = ""): string => countOf(F, name, more, labels);
 
-export const perSecond = (name: string, more = "", labels = ""): string =>
-  `${sumBy(labels)}(rate(${name}{${F}${more}}${W}))`;
+export const perSecond = (name: string, more = "", labels = "", window = W): string =>
+  `${sumBy(labels)}(rate(${name}{${F}${more}}${window}))`;
 
 /** Returns lines for the median, p95 and p99 of a histogram, merged over all agents. */
 export const percentiles = (name: string, more = ""): Query[] =>

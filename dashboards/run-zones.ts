@@ -2,9 +2,9 @@
 
 import type { Row } from "./frame.ts";
 import { line, stacked } from "./panels.ts";
-import { FAILED, perSecond, REQUESTS } from "./run-queries.ts";
+import { FAILED, perSecond, REQUEST, REQUESTS } from "./run-queries.ts";
 
-const requests = (more = ""): string => perSecond(REQUESTS, more, "zone");
+const requests = (more = ""): string => perSecond(REQUESTS, REQUEST + more, "zone");
 const legend = "{{zone}}";
 
 export const BY_ZONE: Row = {
@@ -39,7 +39,7 @@ export const BY_ZONE: Row = {
         unit: "s",
         width: 8,
       },
-      { expr: `histogram_quantile(0.95, ${perSecond("${totals}_request_duration_seconds", "", "zone")})`, legend },
+      { expr: `histogram_quantile(0.95, ${perSecond("${totals}_request_duration_seconds", REQUEST, "zone")})`, legend },
     ),
   ],
 };

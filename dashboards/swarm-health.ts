@@ -1,26 +1,21 @@
-// Defines the swarm health dashboard, which shows whether the agents agree on membership, whether each sends its share,
+// Defines the swarm health dashboard, which shows whether each agent sends its share, whether they agree on membership,
 // and whether the generator is the bottleneck.
 
-import { VariableHide } from "@grafana/grafana-foundation-sdk/dashboard";
+import { AGENT_SHARES } from "./agent-shares.ts";
 import { dashboardOf, type Row } from "./frame.ts";
-import { latest, line, number, rows, stacked, topGauges, topRates, topTen, W } from "./panels.ts";
-import { REQUESTS } from "./run-queries.ts";
-import { runVariable, totalsVariable } from "./variables.ts";
+import { latest, line, number, stacked, topGauges, topRates, W } from "./panels.ts";
 
-const rateBy = (label: string, window = W) => `sum by(${label}) (rate(${REQUESTS}${window}))`;
-const DEVIATION = `abs(1 - sum by(instance) (rate(\${totals}_iterations_total${W})) / (sum by(instance) (avg_over_time(\${totals}_target_rate${W})) > 0))`;
+const rateBy = (label: string, window = W) => `sum by(${label}) (rate(loadswarm_agent_requests_total${window}))`;
+const HAS_QUORUM = latest("loadswarm_quorum");
 
 const MEMBERSHIP: Row = {
-  title: "Membership",
-  id: 1,
+  title: "Membership at the end of the time range",
+  id: 100,
   panels: [
     number(
-      { title: "Agents (latest)", description: "Agents that pushed metrics within three intervals.", unit: "locale" },
-      `count(${latest("loadswarm_agent_info")})`,
-    ),
-    number(
       {
-        title: "Views (latest)",
+        id: 3,
+        title: "Views",
         description:
           "1 means that all agents agree on the members. A higher value for more than a few seconds indicates a network partition.",
         unit: "locale",
@@ -30,7 +25,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Sum of shares (latest)",
+        title: "Sum of shares",
         description:
           "At 100 % the swarm sends the planned rate. Less means that shares are moving, or that some agents have paused because they cannot reach a majority.",
         unit: "percentunit",
@@ -40,7 +35,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Unmet rate (latest)",
+        title: "Unmet rate",
         description:
           "Iterations per second that agents could not start in time. If this stays above 0, the swarm needs more agents.",
         unit: "reqps",
@@ -50,7 +45,7 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Clock offset (latest)",
+        title: "Clock offset",
         description: "The largest difference between an agent's clock and swarm time.",
         unit: "s",
       },
@@ -58,15 +53,28 @@ const MEMBERSHIP: Row = {
     ),
     number(
       {
-        title: "Push lag (latest)",
+        title: "Push lag",
         description: "How far the agent that lags most is behind, beyond the two intervals that pushes take anyway.",
         unit: "s",
         limits: [[5, "red"]],
       },
       `clamp_min(time() - min(${latest("loadswarm_remote_write_highest_sent_timestamp_seconds")}) - 2 * \${push_seconds}, 0)`,
     ),
+    number(
+      {
+        id: 104,
+        title: "Second swarm",
+        description:
+          "These agents know of a run that belongs to another swarm. If that swarm has lost its quorum, stop the run and start it again.",
+        unit: "locale",
+        limits: [[1, "red"]],
+      },
+      `count(${latest("loadswarm_other_swarm_runs")} > 0) or 0 * count(${HAS_QUORUM})`,
+    ),
     line(
       {
+        id: 8,
+        decimals: 0,
         title: "Members as agents see them",
         description: "The two lines coincide while the agents agree.",
         unit: "locale",
@@ -74,87 +82,29 @@ const MEMBERSHIP: Row = {
       { expr: `min(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "fewest" },
       { expr: `max(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "most" },
     ),
-    line(
-      {
-        title: "Swarm events",
-        description:
-          "Events in the last four pushes, or in one step of a long range, as counted by the agent that saw the most. resplit means that shares changed.",
-        unit: "locale",
-      },
-      { expr: `max by(event) (increase(loadswarm_swarm_events_total${W}))`, legend: "{{event}}" },
-    ),
-  ],
-};
-
-const HAS_QUORUM = latest("loadswarm_quorum");
-
-const QUORUM: Row = {
-  title: "Quorum",
-  id: 100,
-  panels: [
-    number(
-      {
-        title: "Without quorum (latest)",
-        description:
-          "These agents do not hear a quorum of their swarm. They refuse new runs and send no load, unless the plan has onMinority: hold.",
-        unit: "locale",
-        height: 8,
-        limits: [[1, "red"]],
-      },
-      `sum(1 - ${HAS_QUORUM})`,
-    ),
     stacked(
       {
+        id: 102,
+        decimals: 0,
         title: "Quorum by zone",
         description: "Agents with and without a quorum. A whole zone without one indicates a network partition.",
         unit: "locale",
-        width: 8,
       },
       { expr: `sum(${HAS_QUORUM})`, legend: "with quorum" },
       { expr: `sum by(zone) (1 - ${HAS_QUORUM})`, legend: "without {{zone}}" },
-    ),
-    line(
-      {
-        title: "Members by state",
-        description:
-          "The highest count that any agent reports. Unreachable members are still in the agreed view, but have not been heard lately.",
-        unit: "locale",
-        width: 8,
-      },
-      { expr: `max by(state) (${latest("loadswarm_swarm_members")})`, legend: "{{state}}" },
-    ),
-    number(
-      {
-        title: "In a second swarm (latest)",
-        description:
-          "These agents know of a run that belongs to another swarm. If that swarm has lost its quorum, stop the run and start it again.",
-        unit: "locale",
-        height: 8,
-        limits: [[1, "red"]],
-      },
-      `count(${latest("loadswarm_other_swarm_runs")} > 0) or vector(0)`,
     ),
   ],
 };
 
 const SHARES: Row = {
-  title: "Shares",
+  title: "Where the load comes from",
   id: 16,
+  isCollapsed: true,
   panels: [
     line(
       {
-        title: "Deviation from share",
-        description: "The ten agents whose iteration rate deviates most from their share of the plan. 0 is ideal.",
-        unit: "percentunit",
-        limits: [[0.05, "orange"]],
-      },
-      {
-        expr: topTen(DEVIATION, `avg_over_time((${DEVIATION})[$__range:$__rate_interval] @ end())`),
-        legend: "{{instance}}",
-      },
-    ),
-    line(
-      {
+        id: 18,
+        width: 8,
         title: "Unmet rate by agent",
         description: "Agents that cannot start their iterations in time. Their shares move to other agents.",
         unit: "reqps",
@@ -162,11 +112,16 @@ const SHARES: Row = {
       { expr: topGauges("loadswarm_unmet_rate"), legend: "{{instance}}" },
     ),
     stacked(
-      { title: "Requests by zone", description: "Where the load comes from.", unit: "reqps" },
+      { width: 8, title: "Requests by zone", description: "Where the load comes from.", unit: "reqps" },
       { expr: rateBy("zone"), legend: "{{zone}}" },
     ),
     line(
-      { title: "Requests by machine", description: "The ten machines that send the most requests.", unit: "reqps" },
+      {
+        width: 8,
+        title: "Requests by machine",
+        description: "The ten machines that send the most requests.",
+        unit: "reqps",
+      },
       { expr: topRates((window) => rateBy("node", window)), legend: "{{node}}" },
     ),
   ],
@@ -238,31 +193,6 @@ const MESH: Row = {
     ),
     line(
       {
-        id: 12,
-        title: "Run gossip",
-        description:
-          "Gossip messages per second. Duplicates arrive over redundant paths, which is what makes gossip reliable.",
-        unit: "mps",
-      },
-      { expr: `sum(rate(loadswarm_gossip_messages_total{topic="runs",direction="in"}${W}))`, legend: "new" },
-      { expr: `sum(rate(loadswarm_gossip_duplicates_total${W}))`, legend: "duplicate" },
-    ),
-    line(
-      {
-        id: 14,
-        title: "Versions of a run in use",
-        description:
-          "1 means that all agents have the latest update to each run. A higher value for more than a second or two means that a start or stop has not reached every agent.",
-        unit: "locale",
-        limits: [[2, "orange"]],
-      },
-      {
-        expr: `max(count by(run_id) (count_values by(run_id) ("version", ${latest("loadswarm_plan_version")})))`,
-        legend: "most",
-      },
-    ),
-    line(
-      {
         id: 15,
         title: "Refused and dropped in the mesh",
         description:
@@ -282,17 +212,6 @@ const MESH: Row = {
         expr: `sum(rate(loadswarm_${name}_total${W}))`,
         legend: name.replaceAll("_", " "),
       })),
-    ),
-    line(
-      {
-        id: 13,
-        title: "Run gossip delivery time (p99)",
-        description:
-          "Time from the publication of a run until an agent received it, over the last five minutes. The graph is empty if no run was published.",
-        unit: "s",
-        limits: [[1, "red"]],
-      },
-      { expr: `histogram_quantile(0.99, sum(increase(loadswarm_gossip_delivery_seconds[5m])))`, legend: "p99" },
     ),
     line(
       {
@@ -320,6 +239,7 @@ const PUSH: Row = {
     line(
       {
         title: "Samples",
+        width: 8,
         description: "Samples by result. Rejected, expired and skipped samples are missing from these dashboards.",
         unit: "suffix:/s",
       },
@@ -328,6 +248,7 @@ const PUSH: Row = {
     line(
       {
         title: "Receiver responses",
+        width: 8,
         description:
           "Pushes per second by HTTP status. none means that no response arrived. 429 means that the receiver is over its quota, and agents then send less detail.",
         unit: "reqps",
@@ -337,6 +258,7 @@ const PUSH: Row = {
     line(
       {
         title: "Queued samples and series over the limit",
+        width: 8,
         description:
           "Samples are queued for twelve minutes while the receiver is down. An agent's series beyond 1,000 are counted together as __other__.",
         unit: "locale",
@@ -344,10 +266,6 @@ const PUSH: Row = {
       { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "queued samples" },
       { expr: `sum(${latest("loadswarm_remote_write_series_refused")})`, legend: "series over the limit" },
       { expr: `sum(${latest("loadswarm_remote_write_throttled")})`, legend: "agents that send less detail" },
-    ),
-    rows(
-      { title: "Agents (latest)", description: "The running agents and their versions.", width: 12 },
-      { name: "up", unit: "locale", expr: `max by(instance, node, zone, version) (${latest("loadswarm_agent_info")})` },
     ),
   ],
 };
@@ -360,7 +278,6 @@ export const swarmHealth = () =>
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    // No panel shows one run, but the links to the other dashboards pass it on.
-    variables: [runVariable("run_id", "Run").hide(VariableHide.HideVariable), totalsVariable("")],
-    rows: [MEMBERSHIP, QUORUM, SHARES, GENERATOR, PUSH, MESH],
+    variables: [],
+    rows: [AGENT_SHARES, MEMBERSHIP, GENERATOR, PUSH, SHARES, MESH],
   });

@@ -1,4 +1,4 @@
-// Defines the dashboards' variables: those that the user chooses, and hidden ones that adapt the queries to the agents.
+// Defines the dashboards' variables: the kinds that there are, and the hidden ones that adapt the queries to the agents.
 
 import {
   DatasourceVariableBuilder,
@@ -10,6 +10,8 @@ import {
 } from "@grafana/grafana-foundation-sdk/dashboard";
 import { BEFORE_RANGE, lastBefore, lastIn } from "./counts.ts";
 import { DATASOURCE, STALE_AFTER } from "./panels.ts";
+import { equals, withLabel } from "./promql.ts";
+import { F, NAMED_DURATION } from "./run-queries.ts";
 
 export type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
 
@@ -34,18 +36,6 @@ export function textVariable(name: string, label: string, value: string): TextBo
   return new TextBoxVariableBuilder(name).label(label).defaultValue(value);
 }
 
-const selectorOf = (metric: string, matchers: string): string => (matchers === "" ? metric : `${metric}{${matchers}}`);
-
-/**
- * Returns a variable that lists the runs of the time range, newest first, because Grafana preselects the first. Runs
- * of agents that push no start time come last. `label_values` would also list runs that ended before the range.
- */
-export function runVariable(name: string, label: string, matchers = ""): QueryVariableBuilder {
-  const byRun = (metric: string): string => `max by(run_id) (${lastIn(selectorOf(metric, matchers))})`;
-  const runs = `sort_desc(${byRun("loadswarm_run_start_time_seconds")} or ${byRun("loadswarm_run_info")})`;
-  return queryVariable(name, label, `query_result(${runs})`).regex('/run_id="([^"]+)"/').sort(VariableSort.Disabled);
-}
-
 /** `usual` is the value until the query has run. */
 function hidden(name: string, expr: string, regex: string, usual: string): QueryVariableBuilder {
   return queryVariable(name, name, `query_result(${expr})`)
@@ -54,19 +44,18 @@ function hidden(name: string, expr: string, regex: string, usual: string): Query
     .current({ text: usual, value: usual });
 }
 
-const hiddenNumber = (name: string, expr: string, usual: number) => hidden(name, expr, "/\\} (\\d+) /", String(usual));
+/** The query must have a whole number as its result. */
+export const hiddenNumber = (name: string, expr: string, usual: number): Variable =>
+  hidden(name, expr, "/\\} (-?\\d+) /", String(usual));
+
+/** The variable is empty if the query has no result with that label. */
+export const hiddenLabel = (name: string, label: string, expr: string): Variable =>
+  hidden(name, `max by(${label}) (${expr})`, `/${label}="([^"]+)"/`, "");
 
 /** Returns a hidden variable that is `present` if the query `condition` has a result, and otherwise `absent`. */
 export function choice(name: string, condition: string, present: string, absent: string): QueryVariableBuilder {
-  const named = (expr: string, value: string): string => `label_replace(${expr}, "choice", "${value}", "", "")`;
-  const expr = `${named(`count(${condition})`, present)} or on() ${named("vector(0)", absent)}`;
+  const expr = `${withLabel(`count(${condition})`, "choice", present)} or on() ${withLabel("vector(0)", "choice", absent)}`;
   return hidden(name, expr, '/choice="([^"]+)"/', absent);
-}
-
-/** This query has a result if a hidden variable has the given value. */
-export function equals(variable: string, value: string): string {
-  const tagged = (text: string): string => `label_replace(vector(1), "value", "${text}", "", "")`;
-  return `(${tagged(`\${${variable}}`)} and ${tagged(value)})`;
 }
 
 /** This is the agents' default. With a shorter step, long ranges would cost more and show no more. */
@@ -74,7 +63,11 @@ const MIN_PUSH_SECONDS = 5;
 /** A gauge counts for this many intervals, so that one late push leaves no gap. */
 const STALE_PUSHES = 3;
 
-/** Returns the longest push interval in the time range, and the time after which an agent's gauges no longer count. */
+/** The short window is at least this many pushes long, and longer than the step of a graph with this many points. */
+const SHORT_PUSHES = 2.4;
+const SHORT_POINTS = 120;
+
+/** Returns the longest push interval in the time range, and the windows that follow from it (panels.ts). */
 export const intervalVariables = (): Variable[] => [
   hiddenNumber(
     "push_seconds",
@@ -82,25 +75,23 @@ export const intervalVariables = (): Variable[] => [
     MIN_PUSH_SECONDS,
   ),
   hiddenNumber("stale_seconds", `vector(${STALE_PUSHES} * \${push_seconds})`, STALE_PUSHES * MIN_PUSH_SECONDS),
+  hiddenNumber(
+    "short_seconds",
+    `ceil(clamp_min(vector(${SHORT_PUSHES} * \${push_seconds}), \${__range_s} / ${SHORT_POINTS}))`,
+    SHORT_PUSHES * MIN_PUSH_SECONDS,
+  ),
 ];
 
-/**
- * Returns the prefix of the metrics from which totals are read. Agents of 0.4 push no totals of their own, and no start
- * time. If one of them took part in the selected runs, even before it was upgraded under the same name, the dashboards
- * add up the series by request instead, which is slower. One sample is tolerated, because a push may be half stored.
- */
-export function totalsVariable(runs: string): QueryVariableBuilder {
-  const pushes = (metric: string): string => `count_over_time(${selectorOf(metric, runs)}[$__range])`;
-  // The label `plan` keeps the two kinds of series apart until they are added up.
-  const withoutTotals = `sum by(run_id, instance) (${pushes("loadswarm_run_info")} or -${pushes("loadswarm_run_start_time_seconds")})`;
-  return choice("totals", `${withoutTotals} > 1`, "loadswarm", "loadswarm_agent");
-}
+/** Only the choice of all matches an empty text, so this query has a result if the user has chosen some. */
+const FILTERED = ["scenario", "request"]
+  .map((name) => `(label_replace(vector(1), "all", "1", "", \`\${${name}:regex}\`) and vector(1))`)
+  .join(" or ");
 
-/** This query has a result unless the swarm has merged all selected runs. A reporter of 0.4 merges no durations. */
-function unmerged(runs: string): string {
-  const isSmall = `${lastIn(`loadswarm_run_info{${runs}}`)} unless on(run_id) ${lastIn(`loadswarm_swarm_requests_total{${runs}}`)}`;
-  return `(${isSmall}) or ${equals("totals", "loadswarm")}`;
-}
+/** Returns the prefix of the metrics from which totals are read. An agent's own totals are cheap, but have no names. */
+export const totalsVariable = (): Variable => choice("totals", FILTERED, "loadswarm", "loadswarm_agent");
+
+/** This query has a result unless one agent has merged the run's requests for a large swarm. */
+const UNMERGED = `(${lastIn(`loadswarm_run_info{${F}}`)} unless on(run_id) ${lastIn(`loadswarm_swarm_requests_total{${F}}`)})`;
 
 /** Above this many agents, one of them merges the series by request (node/agent/metrics/swarm-metrics.ts). */
 const MERGED_ABOVE_AGENTS = 10;
@@ -109,15 +100,15 @@ const MERGED_ABOVE_AGENTS = 10;
  * Returns the prefix of the series that each agent pushes by request, or one that no metric has if merged ones exist.
  * Those cannot be used if the swarm was still small when the range began, because they lack the counts at that time.
  */
-export function namedVariable(runs: string): QueryVariableBuilder {
-  const agents = `count by(run_id) (last_over_time(loadswarm_run_info{${runs}}[${STALE_AFTER}] offset $__range))`;
-  const wasSmall = `${agents} <= ${MERGED_ABOVE_AGENTS} unless on(run_id) ${lastBefore(`loadswarm_swarm_requests_total{${runs}}`)}`;
-  return choice("named", `${unmerged(runs)} or (${wasSmall})`, "loadswarm", "none");
+export function namedVariable(): QueryVariableBuilder {
+  const agents = `count by(run_id) (last_over_time(loadswarm_run_info{${F}}[${STALE_AFTER}] offset $__range))`;
+  const wasSmall = `${agents} <= ${MERGED_ABOVE_AGENTS} unless on(run_id) ${lastBefore(`loadswarm_swarm_requests_total{${F}}`)}`;
+  return choice("named", `${UNMERGED} or (${wasSmall}) or ${equals("totals", "loadswarm")}`, "loadswarm", "none");
 }
 
-/** Returns a word for titles, because the merged series have only percentiles since the start of the run. */
-export const namedP95Variable = (): QueryVariableBuilder =>
-  choice("named_p95", equals("named", "none"), "p95 since start", "p95");
+/** Returns words for titles. Without a histogram for each request, there are only the percentiles of the summary. */
+export const percentileScopeVariable = (): Variable =>
+  choice("scope", `count_over_time(${NAMED_DURATION}{${F},request!=""}[$__range])`, "in the time range", "since start");
 
 /** Returns the prefix of the time of publication (latest-repeat.ts), or one that no metric has if there is no repeat. */
 export function repeatsVariable(runs: string): QueryVariableBuilder {
@@ -151,5 +142,8 @@ export function countVariables(runs: string, ...counters: readonly string[]): Va
  * Returns the prefix of the histogram of all requests. A large swarm's is the merged one, because Prometheus takes
  * seconds to add up even one native histogram for each of 200 agents. It is a push behind, so small swarms do without.
  */
-export const latencyVariable = (runs: string): QueryVariableBuilder =>
-  choice("latency", unmerged(runs), "${totals}", "loadswarm_merged");
+export const latencyVariable = (): Variable =>
+  choice("latency", `${UNMERGED} or ${equals("totals", "loadswarm")}`, "${totals}", "loadswarm_merged");
+
+/** Takes the place of `totalsVariable` on a dashboard without filters. */
+export const unfilteredVariable = (): Variable => choice("totals", "vector(1)", "loadswarm_agent", "loadswarm_agent");

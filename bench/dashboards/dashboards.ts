@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { HistogramMode } from "../../node/outputs/remote-write/series-table.ts";
-import { DashboardView, secondsOf } from "../../test/support/grafana.ts";
+import { DashboardQueries, secondsOf } from "../../test/support/dashboard-queries.ts";
 import { Prometheus, prometheusMissing, type Result } from "../../test/support/prometheus.ts";
 import { sized } from "../options.ts";
 import { usageOf } from "../swarm/usage.ts";
@@ -37,8 +37,8 @@ interface Settings {
 
 const nameOf = ({ metric }: Result): string => metric["__name__"]!;
 const namesIn = (queries: unknown): string[] => JSON.stringify(queries).match(/(loadswarm|process|nodejs)_\w+/g) ?? [];
-const open = ({ dashboard, range }: Page, prometheus: Prometheus, toS: number): Promise<DashboardView> =>
-  DashboardView.open(dashboard, prometheus, toS - secondsOf(range), toS, CHOSEN);
+const open = ({ dashboard, range }: Page, prometheus: Prometheus, toS: number): Promise<DashboardQueries> =>
+  DashboardQueries.open(dashboard, prometheus, toS - secondsOf(range), toS, CHOSEN);
 
 /**
  * Gives each metric as much history as the pages can read of it, and the others one sample, so that the index is

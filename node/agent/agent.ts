@@ -164,7 +164,7 @@ export class Agent {
       network: this.#network.calls,
       log: this.log,
       support: () => this.support(),
-      compared: (run, result) => this.#metrics.compared(run, result),
+      judged: (summary) => this.#metrics.judged(summary),
     });
   }
 
@@ -465,6 +465,8 @@ export class Agent {
       otherSwarmRuns: () => this.otherSwarmRuns(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
       summary: (run, tablesAtSeconds) => this.results.gather(run, tablesAtSeconds, ANY_POINTS),
+      waitingOf: (run) => this.results.waitingOf(run),
+      pushMs: config.remoteWrite?.intervalMs ?? config.otlp?.intervalMs ?? 0,
       runsRefused: () => this.#shell.machine.runs.refused + this.#operators.refused,
     });
   }

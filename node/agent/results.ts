@@ -45,8 +45,8 @@ export interface ResultsOptions {
   readonly network: Network["calls"];
   readonly log: Logger;
   support(): Promise<RunSupport>;
-  /** Reports the result of a run's comparison with its baseline. */
-  readonly compared: AgentMetrics["compared"];
+  /** Reports a run that a command has judged. */
+  readonly judged: AgentMetrics["judged"];
 }
 
 export class Results {
@@ -115,12 +115,14 @@ export class Results {
     const [history, { checkJudgement }] = await Promise.all([this.loadHistory(), import("./history/judgements.ts")]);
     const known = await this.#bestSummary(run);
     checkJudgement(known, added);
-    if (added.outcome === undefined || known.judgement?.outcome === undefined) {
+    const isFirst = known.judgement?.outcome === undefined;
+    if (added.outcome === undefined || isFirst) {
       const record = this.#shell.machine.runs.get(run);
       await history.judge(record === undefined ? await this.#stored(run) : { record, ...known }, added);
-      if (added.baseline !== undefined) this.#options.compared(known.summary.run, added.baseline.result);
     }
-    return this.summary(run);
+    const summary = await this.summary(run);
+    if (added.outcome !== undefined && isFirst) this.#options.judged(summary);
+    return summary;
   }
 
   async #bestSummary(run: string, wanted: Wanted = {}): Promise<JudgedSummary> {

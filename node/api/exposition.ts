@@ -2,7 +2,7 @@
 
 import type { Metric, OpenMetricsContentType } from "prom-client";
 import { Cardinality } from "../metrics/catalogue/cardinality.ts";
-import type { Meter } from "../metrics/catalogue/meters.ts";
+import type { Meter } from "../metrics/catalogue/meter.ts";
 import { labelsOf, type Reading, without } from "../metrics/catalogue/reading.ts";
 import { CLASSIC_SERIES, classicHistogram } from "../metrics/histograms/classic.ts";
 

@@ -5,7 +5,8 @@ import { it } from "node:test";
 import fastify from "fastify";
 import type { Agent } from "../../node/agent/agent.ts";
 import { healthRoutes } from "../../node/api/health.ts";
-import { type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
+import type { Meter } from "../../node/metrics/catalogue/meter.ts";
+import { RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../../node/metrics/catalogue/reading.ts";
 
 it("/metrics returns the current values as OpenMetrics, under the catalogue's names", async () => {

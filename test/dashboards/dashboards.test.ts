@@ -7,10 +7,11 @@ import { describe, it } from "node:test";
 import { parse as parseYaml } from "yaml";
 import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
 import { customMeter } from "../../node/metrics/catalogue/custom.ts";
-import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/catalogue/meters.ts";
+import type { Meter } from "../../node/metrics/catalogue/meter.ts";
+import { COMMON_LABELS, METERS } from "../../node/metrics/catalogue/meters.ts";
 import { LEDGER_METRICS } from "../../node/plan/syntax/ledger.ts";
 import { GRPC_METRICS, LLM_METRICS, SSE_METRICS, WS_METRICS } from "../../node/plan/syntax/thresholds.ts";
-import { secondsOf } from "../support/grafana.ts";
+import { secondsOf } from "../support/dashboard-queries.ts";
 import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
 /** These values of the dashboard variables only need to make the queries syntactically valid. */

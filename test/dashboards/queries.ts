@@ -2,7 +2,7 @@
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { parser } from "@prometheus-io/lezer-promql";
-import { interpolate } from "../support/grafana.ts";
+import { interpolate } from "../support/dashboard-queries.ts";
 
 export interface PanelQuery {
   readonly panel: string;

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { runOverview } from "../../dashboards/run-overview.ts";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
-import { DashboardView } from "../support/grafana.ts";
+import { DashboardQueries } from "../support/dashboard-queries.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 import { statOf, tableOf } from "./grafana/display.ts";
 
@@ -57,7 +57,7 @@ it("the counts in a range are the target's, while agents join, leave, crash and 
 
   const edgesS = [quietS[0] - 900, ...quietS];
   for (const [fromS, toS] of edgesS.flatMap((fromS, i) => edgesS.slice(i + 1).map((toS) => [fromS, toS]))) {
-    const view = await DashboardView.open(runOverview(), prometheus, fromS, toS);
+    const view = await DashboardQueries.open(runOverview(), prometheus, fromS, toS);
     const panelOf = (type) => view.openPanels.find((one) => one.title === "Requests" && one.type === type);
     const columns = await tableOf(view, panelOf("table"));
     const sumOf = (name) => columns.find((one) => one.name === name).texts.reduce((sum, text) => sum + Number(text), 0);

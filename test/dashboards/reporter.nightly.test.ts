@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { runOverview } from "../../dashboards/run-overview.ts";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
-import { DashboardView } from "../support/grafana.ts";
+import { DashboardQueries } from "../support/dashboard-queries.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 
 const skip = process.env["CI"] === undefined && prometheusMissing !== null ? prometheusMissing : false;
@@ -62,7 +62,7 @@ describe("the run overview of real agents", { skip }, () => {
   async function assertShown({ run, requests, steps }) {
     const expected = { run, total: requests.total, failed: requests.failed / requests.total, hasP95: true };
     const read = async () => {
-      const view = await DashboardView.open(runOverview(), prometheus, Date.now() / 1000 - 900, Date.now() / 1000);
+      const view = await DashboardQueries.open(runOverview(), prometheus, Date.now() / 1000 - 900, Date.now() / 1000);
       const query = (title, type = "stat") => {
         const panel = view.openPanels.find((one) => one.title === title && one.type === type);
         return view.query(panel, panel.targets[0]);

@@ -1,13 +1,14 @@
 // Generates docs/metrics.md from the metric catalogue.
 
+import type { Meter } from "../../node/metrics/catalogue/meter.ts";
 import {
   COMMON_LABELS,
   HEALTH_METERS,
-  type Meter,
   RUN_METERS,
   SWARM_METERS,
   TOTAL_METERS,
 } from "../../node/metrics/catalogue/meters.ts";
+import { REPORT_METERS } from "../../node/metrics/catalogue/report-meters.ts";
 import { code, listOf } from "./markdown.ts";
 
 export const FILE = "docs/metrics.md";
@@ -180,6 +181,7 @@ export function render(): string {
 An agent's \`/metrics\` gives the type and the description of each.
 
 - **An agent's totals of a run:** ${namesOf(Object.values(TOTAL_METERS))}.
+- **A run's summary, for the dashboards:** ${namesOf(Object.values(REPORT_METERS))}.
 - **Links and refused messages:** ${namesOf(Object.values(SWARM_METERS).filter(isOfLinks))}.
 - **The process and its exports:** ${namesOf(Object.values(HEALTH_METERS))}.
 `;

@@ -1,6 +1,7 @@
 // Builds readings and batches for tests: a counter, gauges and a histogram of one run.
 
-import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
+import type { Meter } from "../../node/metrics/catalogue/meter.ts";
+import { HEALTH_METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../../node/metrics/catalogue/reading.ts";
 import { Sketch, type SketchData } from "../../node/metrics/sketch.ts";
 import { type Batch, type HistogramMode, SeriesTable } from "../../node/outputs/remote-write/series-table.ts";

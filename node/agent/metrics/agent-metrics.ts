@@ -4,19 +4,15 @@ import { orElse } from "../../common/or-else.ts";
 import { within } from "../../common/within.ts";
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { SwarmMachine } from "../../core/machine.ts";
-import type { Baseline } from "../../core/summary-type.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import type { Network } from "../../mesh/network.ts";
-import {
-  HEALTH_METERS,
-  type Meter,
-  RUN_METERS,
-  SWARM_METERS as M,
-  TOTAL_METERS,
-} from "../../metrics/catalogue/meters.ts";
+import type { Meter } from "../../metrics/catalogue/meter.ts";
+import { HEALTH_METERS, RUN_METERS, SWARM_METERS as M, TOTAL_METERS } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
+import { REPORT_METERS } from "../../metrics/catalogue/report-meters.ts";
 import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
 import { totalsOf } from "../../metrics/catalogue/totals.ts";
@@ -31,9 +27,10 @@ import { stripeAt } from "../../plan/schedule/schedule.ts";
 import { withStarts } from "../../plan/schedule/sequence.ts";
 import { hasVuTime, vusNow } from "../../plan/schedule/vu-time.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
+import { reportReadings } from "./report-readings.ts";
+import { type ExportedRun, SwarmMetrics, type SwarmSources } from "./swarm-metrics.ts";
 
-export interface MetricsSources {
+export interface MetricsSources extends Pick<SwarmSources, "pushMs" | "summary" | "waitingOf"> {
   readonly version: string;
   readonly detail: Detail | "auto";
   readonly machine: SwarmMachine;
@@ -47,8 +44,6 @@ export interface MetricsSources {
   otherSwarmRuns(): number;
   unmetPerSecond(): number;
   runsRefused(): number;
-  /** Gathers the thresholds and per-step results of a run from the whole swarm. */
-  summary(run: string, tablesAtSeconds?: number): Promise<SwarmResults>;
 }
 
 /**
@@ -68,6 +63,8 @@ const OBSERVATION_GRACE_MS = 5000;
  */
 const MAX_TAG_VALUES = 500;
 
+const REPORTED: ReadonlySet<Meter> = new Set(Object.values(REPORT_METERS));
+
 /** Holds the metrics that the setup and teardown of one run have recorded on this agent. */
 interface PhaseSeries {
   readonly plan: string;
@@ -83,7 +80,10 @@ export class AgentMetrics {
   readonly #process = new ProcessReadings(() => this.#activeRuns.size > 0);
   readonly #startMs: number;
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
-  readonly #comparisons = new Map<string, Reading>();
+  /** For each run that a reporter exports, this is the last time at which it was known to go on. */
+  readonly #reported = new Map<string, number>();
+  /** These are the readings of the runs that a command has judged through this agent. */
+  readonly #judged = new Map<string, { readonly readings: readonly Reading[]; readonly atMs: number }>();
   readonly #phases = new Map<string, PhaseSeries>();
   /** Each run has its newest scrape and its newest answers to queries. */
   readonly #observations = new Map<string, Observation[]>();
@@ -100,7 +100,7 @@ export class AgentMetrics {
   constructor(sources: MetricsSources) {
     this.#sources = sources;
     this.#startMs = sources.now();
-    this.#swarmMetrics = new SwarmMetrics(sources.machine.self, this.#startMs, sources.summary);
+    this.#swarmMetrics = new SwarmMetrics({ ...sources, self: sources.machine.self, agentStartMs: this.#startMs });
   }
 
   event(event: SwarmEvent): void {
@@ -108,6 +108,7 @@ export class AgentMetrics {
     this.#events.set(what, (this.#events.get(what) ?? 0) + 1);
     if (event.type !== "run") return;
     if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
+    if (!hasEnded(event) || this.#activeRuns.has(event.run)) this.#reported.set(event.run, this.#sources.now());
     if (!hasEnded(event)) this.#activeRuns.add(event.run);
     else if (this.#activeRuns.delete(event.run)) this.#observations.delete(event.run);
   }
@@ -126,10 +127,11 @@ export class AgentMetrics {
    * after a run would otherwise push an outdated verdict, or none.
    */
   async gatherFinal(): Promise<void> {
-    if (this.exporterReadings.length === 0 || this.#finished.size === 0) return;
+    const ended = this.#exportedRuns([]).filter(({ hasEnded: isOver }) => isOver);
+    if (this.exporterReadings.length === 0 || ended.length === 0) return;
     // The read finds out which runs this agent reports. If it fails, the last push hits the same error and logs it.
     orElse(() => this.read(), []);
-    const gathers = this.#finished.keys().map((run) => this.#swarmMetrics.gatherFinal(run, this.#sources.now()));
+    const gathers = ended.map(({ record }) => this.#swarmMetrics.gatherFinal(record, this.#sources.now()));
     await within(FINAL_GATHER_MS, Promise.all(gathers));
   }
 
@@ -151,19 +153,23 @@ export class AgentMetrics {
     // Old runs are also pruned here, because they would pile up in memory if the metrics were never read.
     this.#forgetFinished(atMs);
     this.#finished.set(measured.assignment.run, { measured, atMs });
+    this.#reported.set(measured.assignment.run, atMs);
   }
 
-  /** Stores the result of a run's comparison with its baselines, which a command has sent to this agent. */
-  compared(run: string, result: Baseline["result"]): void {
-    const startMs = this.#sources.now();
-    this.#forgetFinished(startMs);
-    if (result === "none") return;
-    this.#comparisons.set(run, {
-      meter: RUN_METERS.baselineOk,
-      labels: [run],
-      value: Number(result === "passed"),
-      startMs,
-    });
+  /** Stores the summary of a run that a command has judged, for example by its baselines. Only this agent may know it. */
+  judged(summary: Summary): void {
+    const { machine, now, pushMs } = this.#sources;
+    const atMs = now();
+    this.#forgetFinished(atMs);
+    const { run, baseline } = summary;
+    const record = machine.runs.get(run);
+    const moment = { nowMs: atMs, pushMs, noQuorumSinceMs: null };
+    const readings = record === undefined ? [] : reportReadings(record, summary, moment);
+    if (baseline !== undefined && baseline.result !== "none") {
+      const value = Number(baseline.result === "passed");
+      readings.push({ meter: RUN_METERS.baselineOk, labels: [run], value, startMs: atMs });
+    }
+    this.#judged.set(run, { readings, atMs });
   }
 
   /** Stores what a setup or teardown that began at `startMs` has recorded. It is exported as a part of its run. */
@@ -182,8 +188,12 @@ export class AgentMetrics {
 
   #forgetFinished(nowMs: number): void {
     for (const [run, { atMs }] of this.#finished) if (nowMs - atMs > FINISHED_MS) this.#finished.delete(run);
-    for (const [run, { startMs }] of this.#comparisons)
-      if (nowMs - startMs > FINISHED_MS) this.#comparisons.delete(run);
+    for (const [run, { atMs }] of this.#judged) if (nowMs - atMs > FINISHED_MS) this.#judged.delete(run);
+    for (const [run, atMs] of this.#reported) {
+      const isKnown = this.#sources.machine.runs.get(run) !== undefined;
+      if (isKnown && (this.#activeRuns.has(run) || this.#swarmMetrics.awaitsEnd(run))) this.#reported.set(run, nowMs);
+      else if (nowMs - atMs > FINISHED_MS) this.#reported.delete(run);
+    }
     for (const [run, { endMs }] of this.#phases) {
       const isExported = this.#activeRuns.has(run) || this.#finished.has(run);
       if (!isExported && nowMs - endMs > FINISHED_MS) this.#phases.delete(run);
@@ -220,21 +230,33 @@ export class AgentMetrics {
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
     ];
-    const exported = measured.map((one) => {
-      const { run } = one.assignment;
-      return { ...one, isLean: this.#details.get(run) === "lean", hasEnded: this.#finished.has(run) };
-    });
-    const ids = all.map(({ member }) => member.id);
+    const judged = [...this.#judged.values()].flatMap(({ readings }) => readings);
+    const ofSwarm = this.#swarmMetrics
+      .read(this.#exportedRuns(running), { members: all, hasQuorum: machine.hasQuorum() }, nowMs)
+      .filter(({ meter, labels }) => !(REPORTED.has(meter) && this.#judged.has(labels[0]!)));
     return [
       ...ofRuns,
       ...totalsOf(ofRuns),
       ...ofRuns.filter(({ meter }) => meter === RUN_METERS.runInfo).flatMap((one) => this.#publicationOf(one)),
-      ...this.#swarmMetrics.read(exported, ids, nowMs),
-      ...this.#comparisons.values(),
+      ...ofSwarm,
+      ...judged,
       ...this.#swarmReadings(all, share),
       ...this.#processReadings(),
       ...this.exporterReadings.flatMap((read) => read()),
     ];
+  }
+
+  /** Returns the runs that wait, go on or have just ended. This agent need not take part in them. */
+  #exportedRuns(running: readonly Measured[]): ExportedRun[] {
+    const { runs } = this.#sources.machine;
+    const own = new Map(running.map((one) => [one.assignment.run, one]));
+    return [...new Set([...this.#reported.keys(), ...own.keys()])].flatMap((run) => {
+      const record = runs.get(run);
+      if (record === undefined || !runs.isOurs(record)) return [];
+      const series = (own.get(run) ?? this.#finished.get(run)?.measured)?.series.length ?? 0;
+      const isOver = this.#finished.has(run) || !this.#activeRuns.has(run);
+      return { record, series, isLean: this.#details.get(run) === "lean", hasEnded: isOver };
+    });
   }
 
   #processReadings(): Reading[] {

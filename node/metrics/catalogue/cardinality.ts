@@ -2,8 +2,10 @@
 
 import { OTHER } from "../series/series.ts";
 import { overflowMeter } from "./custom.ts";
-import { type Meter, METERS, RUN_METERS, TOTAL_METERS } from "./meters.ts";
+import type { Meter } from "./meter.ts";
+import { METERS, RUN_METERS, TOTAL_METERS } from "./meters.ts";
 import { addUp, type Reading, readingKey } from "./reading.ts";
+import { REPORT_METERS } from "./report-meters.ts";
 import { TagBudget } from "./tag-budget.ts";
 
 /**
@@ -22,7 +24,7 @@ const OPEN_METERS: ReadonlySet<Meter> = new Set(
   METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))),
 );
 
-const TOTALS: ReadonlySet<Meter> = new Set(Object.values(TOTAL_METERS));
+const TOTALS: ReadonlySet<Meter> = new Set([...Object.values(TOTAL_METERS), ...Object.values(REPORT_METERS)]);
 const MERGED: ReadonlySet<Meter> = new Set([
   RUN_METERS.mergedRequestDuration,
   RUN_METERS.swarmRequests,
@@ -31,7 +33,7 @@ const MERGED: ReadonlySet<Meter> = new Set([
 
 /**
  * Applies the series limit separately to an agent's own series and to the swarm-wide series that it exports, so that
- * neither kind displaces the other. The few totals of each run are always exported.
+ * neither kind displaces the other. The few totals of each run and its report are always exported.
  */
 export class Cardinality {
   readonly #own: SeriesBudget;

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { OTHER, type Tag, UNTIMED } from "../series/series.ts";
 import { WARM_UP_TAG } from "../series/warm-up.ts";
-import type { Meter } from "./meters.ts";
+import type { Meter } from "./meter.ts";
 import { type Label, labelValue } from "./reading.ts";
 
 /** The metric's type is part of its exported name, so that the gauge `x_total` and the counter `x` do not collide. */

@@ -1,19 +1,7 @@
 // Defines every metric that an agent pushes and serves. docs/metrics.md is generated from this catalogue.
 
-export type MeterType = "counter" | "gauge" | "histogram";
-
-export interface Meter {
-  /** The metric name as Prometheus stores it. */
-  readonly name: string;
-  readonly type: MeterType;
-  /** The base unit of the metric, or "" if it has none. */
-  readonly unit: "" | "seconds" | "bytes" | "ratio";
-  /** The label names, in the order in which a reading lists their values. COMMON_LABELS are not included. */
-  readonly labels: readonly string[];
-  readonly help: string;
-  /** True for a user-defined metric. User-defined metrics are not in the catalogue. */
-  readonly isCustom?: true;
-}
+import { counter, gauge, histogram, type Meter, meter } from "./meter.ts";
+import { REPORT_METERS } from "./report-meters.ts";
 
 /** Every pushed series has these labels, unless their value is empty. /metrics omits them: the scraper adds its own. */
 export const COMMON_LABELS = ["job", "instance", "node", "zone"] as const;
@@ -21,18 +9,6 @@ export const COMMON_LABELS = ["job", "instance", "node", "zone"] as const;
 const RUN = ["run_id"] as const;
 const SCENARIO = ["run_id", "scenario"] as const;
 const REQUEST = ["run_id", "scenario", "request"] as const;
-
-function meter(name: string, type: MeterType, labels: readonly string[], help: string): Meter {
-  const unit = /_(seconds|bytes|ratio)(_total)?$/.exec(name)?.[1] ?? "";
-  return { name, type, unit: unit as Meter["unit"], labels, help };
-}
-
-const counter = (name: string, labels: readonly string[], help: string) =>
-  meter(`loadswarm_${name}_total`, "counter", labels, help);
-const gauge = (name: string, labels: readonly string[], help: string) =>
-  meter(`loadswarm_${name}`, "gauge", labels, help);
-const histogram = (name: string, labels: readonly string[], help: string) =>
-  meter(`loadswarm_${name}`, "histogram", labels, help);
 
 /** These metrics describe a run. Their counters start at 0, so whole-run totals do not need increase(). */
 export const RUN_METERS = {
@@ -72,7 +48,11 @@ export const RUN_METERS = {
     [...RUN, "thread"],
     "Fraction of the last second in which a load thread was busy",
   ),
-  requests: counter("requests", [...REQUEST, "status_class", "outcome"], "Requests that ended; outcome is ok or fail"),
+  requests: counter(
+    "requests",
+    [...REQUEST, "status_class", "outcome", "status"],
+    "Requests that ended; outcome is ok or fail, and status is the code of HTTP or gRPC",
+  ),
   requestDuration: histogram(
     "request_duration_seconds",
     [...REQUEST, "outcome"],
@@ -155,7 +135,7 @@ export const RUN_METERS = {
   swarmRequestDuration: gauge(
     "swarm_request_duration_seconds",
     [...RUN, "request", "quantile"],
-    "Quantiles of request duration for the whole swarm since the start of the run, reported by one agent in lean detail or above ten agents; aggregate with max",
+    "Quantiles of request duration for the whole swarm since the start of the run, reported by one agent at its end, and before in lean detail or above ten agents; aggregate with max",
   ),
   mergedRequestDuration: histogram(
     "merged_request_duration_seconds",
@@ -184,7 +164,11 @@ export const TOTAL_METERS = {
   targetRate: gauge("agent_target_rate", RUN, "Iterations per second that all scenarios require of this agent"),
   iterations: counter("agent_iterations", RUN, "Iterations started in all scenarios"),
   iterationsDropped: counter("agent_iterations_dropped", [...RUN, "reason"], "Iterations dropped in all scenarios"),
-  requests: counter("agent_requests", [...RUN, "status_class", "outcome"], "Requests of all names that ended"),
+  requests: counter(
+    "agent_requests",
+    [...RUN, "status_class", "outcome", "status"],
+    "Requests of all names that ended",
+  ),
   requestDuration: histogram("agent_request_duration_seconds", RUN, "Duration of the requests of all names"),
   errors: counter("agent_errors", [...RUN, "kind"], "Requests of all names that did not get a complete response"),
   generatorVerdict: gauge("agent_generator_verdict", RUN, "The worst verdict of a load thread"),
@@ -361,6 +345,6 @@ export const HEALTH_METERS = {
 } as const satisfies Readonly<Record<string, Meter>>;
 
 /** Lists all meters in the order in which the documentation shows them. */
-export const METERS: readonly Meter[] = [RUN_METERS, TOTAL_METERS, SWARM_METERS, HEALTH_METERS].flatMap((group) =>
-  Object.values<Meter>(group),
+export const METERS: readonly Meter[] = [RUN_METERS, REPORT_METERS, TOTAL_METERS, SWARM_METERS, HEALTH_METERS].flatMap(
+  (group) => Object.values<Meter>(group),
 );

@@ -2,7 +2,7 @@
 
 import type { TracedRequest } from "../series/traces.ts";
 import { mergeSketch, type SketchData } from "../sketch.ts";
-import type { Meter } from "./meters.ts";
+import type { Meter } from "./meter.ts";
 
 export type Label = readonly [name: string, value: string];
 
@@ -29,8 +29,8 @@ export interface Reading {
 const MAX_LABEL_LENGTH = 256;
 
 /** Converts a name from the plan to a label value by truncating it and making it valid Unicode. */
-export function labelValue(text: string): string {
-  return text.length <= MAX_LABEL_LENGTH ? text.toWellFormed() : `${text.slice(0, MAX_LABEL_LENGTH).toWellFormed()}…`;
+export function labelValue(text: string, maxLength = MAX_LABEL_LENGTH): string {
+  return text.length <= maxLength ? text.toWellFormed() : `${text.slice(0, maxLength).toWellFormed()}…`;
 }
 
 export function readingKey(meter: Meter, labels: readonly string[], tags: readonly Label[] = []): string {

@@ -13,7 +13,8 @@ import {
 import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
 import { withExemplars } from "./exemplars.ts";
-import { type Meter, RUN_METERS as M } from "./meters.ts";
+import type { Meter } from "./meter.ts";
+import { RUN_METERS as M } from "./meters.ts";
 import { addUp, type Label, labelValue, type Reading, readingKey } from "./reading.ts";
 
 export interface RunNames {
@@ -57,7 +58,7 @@ export function readingsOfRun(
     if (typeof value === "number" ? isZero : value.index.length === 0) return;
     readings.push({
       meter,
-      labels: [run, ...labels.map(labelValue)],
+      labels: [run, ...labels.map((text) => labelValue(text))],
       value,
       startMs,
       ...(tags.length > 0 && { tags }),
@@ -92,9 +93,10 @@ function valueOf(tags: readonly Tag[], name: string): string {
   return tags.find((tag) => tag.name === name)?.value ?? "";
 }
 
-/** Returns the HTTP status class, such as "2xx", or "none" if there was no response or the status is not HTTP. */
-function statusClass(status: string): string {
-  return /^[1-5]\d\d$/.test(status) ? `${status[0]}xx` : "none";
+/** The class is "none" if there was no response or the status is not HTTP's. gRPC's codes say which protocol they are of. */
+function statusOf(status: string, protocol: string): { readonly kind: string; readonly code: string } {
+  if (/^[1-5]\d\d$/.test(status)) return { kind: `${status[0]}xx`, code: status };
+  return { kind: "none", code: protocol === "grpc" && /^\d\d?$/.test(status) ? `grpc ${status}` : "" };
 }
 
 function addRequests(add: Add, { metric, tags, value }: Series, isFull: boolean): void {
@@ -103,16 +105,17 @@ function addRequests(add: Add, { metric, tags, value }: Series, isFull: boolean)
   const request = isFull ? valueOf(tags, "name") : "";
   const outcome = valueOf(tags, "expected_response") === "false" ? "fail" : "ok";
   const own = isFull ? tagLabels(tags, BUILT_IN_TAGS) : [];
+  const protocol = valueOf(tags, "protocol");
   if (metric !== CALLS_WITH_REQUESTS) {
+    const { kind, code } = statusOf(valueOf(tags, "status"), protocol);
     add(M.sentBytes, [scenario], value.bytesSent);
     add(M.receivedBytes, [scenario], value.bytesReceived);
     add(M.requestPhase, [scenario, "waiting"], value.waiting);
-    add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
+    add(M.requests, [scenario, request, kind, outcome, code], value.count, own);
     add(M.requestDuration, [scenario, request, outcome], value.duration, own);
   }
-  const protocol = valueOf(tags, "protocol");
-  // A measured call has no method, and its name says the same.
-  const method = protocol === CALL_PROTOCOL ? request : valueOf(tags, "method");
+  // A measured call has no method, and that of every gRPC call is POST. Their names say what they do.
+  const method = protocol === CALL_PROTOCOL || protocol === "grpc" ? request : valueOf(tags, "method");
   if (protocol === "" || protocol === "http") return;
   add(M.operations, [protocol, method, outcome], value.count);
   add(M.operationDuration, [protocol, method], value.duration);

@@ -1,7 +1,8 @@
 // Adds up an agent's readings of a run over its scenarios, requests and threads. A query for the whole swarm then reads
 // one series of each agent, however large the plan is.
 
-import { type Meter, RUN_METERS as M, TOTAL_METERS as T } from "./meters.ts";
+import type { Meter } from "./meter.ts";
+import { RUN_METERS as M, TOTAL_METERS as T } from "./meters.ts";
 import { addUp, type Reading } from "./reading.ts";
 
 const SUMS = new Map<Meter, Meter>([

@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
-import type { Meter } from "../../metrics/catalogue/meters.ts";
+import type { Meter } from "../../metrics/catalogue/meter.ts";
 import { labelsOf, type Reading } from "../../metrics/catalogue/reading.ts";
 import { exponentialHistogram } from "../../metrics/histograms/exponential.ts";
 import type { Pairs } from "../../metrics/samples/sample.ts";

@@ -2,7 +2,7 @@
 // https://prometheus.io/docs/specs/prw/remote_write_spec_2_0/
 
 import { Writer } from "protobufjs/minimal.js";
-import type { Meter, MeterType } from "../../metrics/catalogue/meters.ts";
+import type { Meter, MeterType } from "../../metrics/catalogue/meter.ts";
 import { BYTES, type PointFields, tag, TRACE_LABEL, VARINT, writeExemplars, writePoints } from "./encode-point.ts";
 import type { Batch } from "./series-table.ts";
 

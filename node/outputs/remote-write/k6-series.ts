@@ -1,7 +1,7 @@
 // Pushes the totals of samples by remote write, with the names and labels of k6's output `experimental-prometheus-rw`.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Meter, MeterType } from "../../metrics/catalogue/meters.ts";
+import type { Meter, MeterType } from "../../metrics/catalogue/meter.ts";
 import { type Label, type Reading } from "../../metrics/catalogue/reading.ts";
 import type { Pairs } from "../../metrics/samples/sample.ts";
 import { type Total, Totals } from "../../metrics/samples/totals.ts";

@@ -1,6 +1,7 @@
 // Turns successive readings into batches and tracks which series are new, which continue and which have ended.
 
-import { COMMON_LABELS, type Meter } from "../../metrics/catalogue/meters.ts";
+import type { Meter } from "../../metrics/catalogue/meter.ts";
+import { COMMON_LABELS } from "../../metrics/catalogue/meters.ts";
 import { labelsOf, type Reading, readingKey } from "../../metrics/catalogue/reading.ts";
 import { CLASSIC_SERIES, classicHistogram } from "../../metrics/histograms/classic.ts";
 import { MAX_BUCKETS, type NativeHistogram, nativeHistogram } from "../../metrics/histograms/native.ts";

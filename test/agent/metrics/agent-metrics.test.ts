@@ -4,18 +4,18 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { AgentMetrics } from "../../../node/agent/metrics/agent-metrics.ts";
-import type { SwarmResults } from "../../../node/agent/metrics/swarm-metrics.ts";
 import { nothingDropped } from "../../../node/core/dropped.ts";
 import type { MemberShare } from "../../../node/core/events.ts";
 import type { RunRecord } from "../../../node/core/records.ts";
+import type { Summary } from "../../../node/core/summary-type.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { type Measured, RunReport } from "../../../node/engine/recording/report.ts";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
 import { LEAN_ABOVE_MEMBERS } from "../../../node/metrics/catalogue/run-readings.ts";
 import { EMPTY_SKETCH, sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
-import type { Threshold } from "../../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";
 import { requestSeries, seriesWith } from "../../metrics/series.ts";
+import { fullSummary } from "../../summary/summaries.ts";
 
 const START = 1_795_000_000_000;
 const UPTIME_MS = 10_000;
@@ -30,20 +30,25 @@ let asked: string[] = [];
 
 /** Each test sets the run records and the per-step results that the fake metric sources return. */
 let records = new Map<string, RunRecord>();
-let steps: SwarmResults["steps"] = {};
+let steps: Summary["steps"] = {};
 
 const memberShare = (id: string): MemberShare =>
   ({ member: { id, state: "alive" }, share: 0.25, state: "alive" }) as unknown as MemberShare;
 const record = (author: string, publishedAtMs: number, sequence: number): RunRecord =>
-  ({ spec: { author, publishedAtMs }, control: { sequence } }) as unknown as RunRecord;
-const stepOf = (requests: number, failed: number): SwarmResults["steps"][string] =>
+  ({
+    spec: { id: "r-1", plan, author, publishedAtMs },
+    control: { sequence, startAtMs: START },
+  }) as unknown as RunRecord;
+const stepOf = (requests: number, failed: number): Summary["steps"][string] =>
   ({
     requests,
     failed,
     duration: { count: requests, med: 5, "p(95)": 20, "p(99)": 50 },
-  }) as unknown as SwarmResults["steps"][string];
+  }) as unknown as Summary["steps"][string];
 
 function measured(run: string): Measured {
+  const { spec, control } = record("m1", START, 7);
+  records.set(run, { spec: { ...spec, id: run }, control });
   const report = new RunReport(run, "me", plan, START);
   report.addArena();
   const tags = { scenario: plan.scenarios[0].name };
@@ -70,7 +75,7 @@ beforeEach(() => {
       view: () => ({ number: 4 }),
       hasQuorum: () => true,
       memberShares: () => Array.from({ length: members }, (_, i) => memberShare(`m${i}`)),
-      runs: { get: (run) => records.get(run) },
+      runs: { get: (run) => records.get(run), isOurs: () => true },
       dropped: { ...nothingDropped(), roll_calls: 7 },
       untrustedFrames: 9,
     },
@@ -97,10 +102,12 @@ beforeEach(() => {
     },
     unmetPerSecond: () => 6,
     runsRefused: () => 10,
+    pushMs: 5000,
+    waitingOf: () => ({}),
     summary: async (run) => {
       asked.push(run);
       const thresholds = [{ metric: "http_req_failed", expression: "rate<0.1", ok: asked.length > 1, value: 0.2 }];
-      return { state: "running", thresholds, steps };
+      return fullSummary({ state: "running", thresholds, steps });
     },
   });
 });
@@ -154,8 +161,6 @@ it("delivery time is recorded only for runs that other agents published after th
 
 it("the version of a run's control record is exported while the run is active", () => {
   running = [measured("r-1")];
-  assert.deepEqual(values("loadswarm_plan_version"), []);
-  records.set("r-1", record("m1", START, 7));
   assert.deepEqual(values("loadswarm_plan_version"), [["r-1", 7]]);
   assert.deepEqual(values("loadswarm_run_publish_time_seconds"), [["r-1", START / 1000]]);
   running = [];
@@ -167,8 +172,8 @@ it("a run exports its requests by name, and this agent's target rate while it is
   const { name: scenario } = plan.scenarios[0]!;
   const [one, two] = plan.scenarios[0]!.flow.map((each) => (each.kind === "request" ? each.name : ""));
   assert.deepEqual(values("loadswarm_requests_total"), [
-    ["r-1", scenario, one, "2xx", "ok", 7],
-    ["r-1", scenario, two, "none", "fail", 1],
+    ["r-1", scenario, one, "2xx", "ok", "200", 7],
+    ["r-1", scenario, two, "none", "fail", "", 1],
   ]);
   for (const [elapsedMs, target] of [
     [-1, 0],
@@ -219,9 +224,8 @@ it("a large swarm omits request names, but an active run keeps its initial detai
 
 it("the first agent in hash order queries thresholds at most once per push and exports the latest result", async () => {
   members = 1;
-  const one = measured("r-1");
-  const threshold = { metric: "http_req_failed" } as Threshold;
-  running = [{ ...one, assignment: { ...one.assignment, plan: { ...plan, thresholds: [threshold] } } }];
+  running = [measured("r-1")];
+  metrics.event({ type: "run", atMs: START, run: "r-1", state: "scheduled" });
   const calls = () => values("loadswarm_threshold_ok");
   nowMs = START - 1;
   assert.deepEqual(calls(), []);
@@ -240,12 +244,26 @@ it("an agent that leaves right after a run gathers its verdict again, however re
   members = 1;
   metrics.exporterReadings.push(() => []);
   running = [measured("r-1")];
+  metrics.event({ type: "run", atMs: START, run: "r-1", state: "running" });
   metrics.read();
   await metrics.gatherFinal();
   assert.equal(asked.length, 1, "a run that goes on does not delay the leave");
   metrics.finished(running.pop()!);
   await metrics.gatherFinal();
   assert.deepEqual(values("loadswarm_threshold_ok"), [["r-1", "http_req_failed: rate<0.1", 1]]);
+});
+
+it("a run that never reached this agent's threads is reported, and a command's verdict replaces that of the agents", async () => {
+  members = 1;
+  records.set("r-1", record("m1", START, 1));
+  for (const state of ["scheduled", "aborted"]) metrics.event({ type: "run", atMs: START, run: "r-1", state });
+  const verdicts = () => named("loadswarm_report_info").map(({ labels }) => labels.slice(4, 6));
+  metrics.read();
+  await Promise.resolve();
+  assert.deepEqual(verdicts(), [["running", ""]]);
+  const outcome = { result: "failed", exitCode: 99, reasons: [], headline: "slower", findings: [], byCommand: true };
+  metrics.judged(fullSummary({ run: "r-1", outcome, baseline: { result: "failed" } }));
+  assert.deepEqual([verdicts(), values("loadswarm_baseline_ok")], [[["finished", "FAILED"]], [["r-1", 0]]]);
 });
 
 describe("in a large swarm", () => {
@@ -312,8 +330,7 @@ describe("in a large swarm", () => {
 });
 
 it("an agent that is not first in hash order does not query the swarm", () => {
-  const one = measured("r-1");
-  running = [{ ...one, assignment: { ...one.assignment, plan: { ...plan, thresholds: [{} as Threshold] } } }];
+  running = [measured("r-1")];
   members = 100;
   metrics.read();
   assert.deepEqual(asked, []);

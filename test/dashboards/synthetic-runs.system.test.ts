@@ -16,7 +16,7 @@ import { encodeV1 } from "../../node/outputs/remote-write/encode-v1.ts";
 import { SeriesTable } from "../../node/outputs/remote-write/series-table.ts";
 import { compress } from "../../node/outputs/remote-write/snappy.ts";
 import { reading, sketchOf } from "../metrics/readings.ts";
-import { DashboardView } from "../support/grafana.ts";
+import { DashboardQueries } from "../support/dashboard-queries.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 import { linesOf, statOf, tableOf } from "./grafana/display.ts";
 import { panelsOf } from "./queries.ts";
@@ -57,7 +57,7 @@ describe("a dashboard that is opened as in Grafana", { skip }, () => {
 
   async function open(name, fromS, toS) {
     const dashboard = DASHBOARDS[name]();
-    const view = await DashboardView.open(dashboard, prometheus, baseS + fromS, baseS + toS);
+    const view = await DashboardQueries.open(dashboard, prometheus, baseS + fromS, baseS + toS);
     const panels = [...panelsOf(dashboard).filter(({ type }) => type !== "row"), ...view.annotations];
     const query = (title, index = 0) => {
       const panel = panels.find((one) => one.title === title);

@@ -1,5 +1,6 @@
-// Imitates how Grafana opens a dashboard: it evaluates the variables, and gives each query its step and its windows.
-// The rules are those of Grafana's Prometheus data source (pkg/promlib/models/query.go).
+// Sends a dashboard's queries to Prometheus, for the benchmark and the tests that have no Grafana. It evaluates the
+// variables and gives each query its step and its windows, by the rules of pkg/promlib/models/query.go in Grafana.
+// What a page shows is judged in Grafana itself (test/dashboards/judge).
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Prometheus, Result } from "./prometheus.ts";
@@ -26,6 +27,7 @@ interface Variable {
   readonly regex?: string;
   readonly sort?: number;
   readonly includeAll?: boolean;
+  readonly allValue?: string;
 }
 
 /** A graph gets one point for each pixel of its width on a screen of this width. */
@@ -40,10 +42,10 @@ const UNITS_S: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 export const secondsOf = (duration: string): number => parseFloat(duration) * UNITS_S[duration.at(-1)!]!;
 
 export function interpolate(text: string, values: Readonly<Record<string, string>>): string {
-  return text.replace(/\$(?:\{(\w+)\}|(\w+))/g, (all, braced, bare) => values[braced ?? bare] ?? all);
+  return text.replace(/\$(?:\{(\w+)(?::regex)?\}|(\w+))/g, (all, braced, bare) => values[braced ?? bare] ?? all);
 }
 
-export class DashboardView {
+export class DashboardQueries {
   readonly values: Record<string, string>;
   /** These are the choices of each variable that has a query, in the order of its menu. */
   readonly choices: Record<string, string[]> = {};
@@ -59,7 +61,8 @@ export class DashboardView {
     this.#prometheus = prometheus;
     this.#fromS = fromS;
     this.#toS = toS;
-    this.values = { __range: `${Math.round(toS - fromS)}s` };
+    const seconds = Math.round(toS - fromS);
+    this.values = { __range: `${seconds}s`, __range_s: String(seconds), __from: String(Math.round(1000 * fromS)) };
     this.openPanels = ((dashboard.panels ?? []) as unknown as Panel[]).filter(({ targets }) => targets !== undefined);
     this.annotations = (dashboard.annotations.list ?? []).flatMap(({ name, expr, step }) =>
       expr === undefined ? [] : { title: name, targets: [{ expr, interval: step ?? "" }] },
@@ -73,14 +76,14 @@ export class DashboardView {
     fromS: number,
     toS: number,
     chosen: Readonly<Record<string, string>> = {},
-  ): Promise<DashboardView> {
-    const view = new DashboardView(dashboard, prometheus, fromS, toS);
+  ): Promise<DashboardQueries> {
+    const view = new DashboardQueries(dashboard, prometheus, fromS, toS);
     for (const variable of (dashboard.templating.list ?? []) as unknown as Variable[]) {
       const { name, type, query } = variable;
       if (type === "query") view.choices[name] = await view.#choicesOf(variable);
       const choices = view.choices[name] ?? [];
       const selected = variable.includeAll && choices.length > 1 ? `(${choices.join("|")})` : (choices[0] ?? "");
-      view.values[name] = chosen[name] ?? (type === "textbox" ? String(query) : selected);
+      view.values[name] = chosen[name] ?? variable.allValue ?? (type === "textbox" ? String(query) : selected);
     }
     return view;
   }
@@ -95,7 +98,8 @@ export class DashboardView {
     const scrapeS = seconds(interval) ?? DEFAULT_SCRAPE_S;
     const __rate_interval = `${Math.max(panelStepS + scrapeS, 4 * scrapeS)}s`;
     const stepS = Math.max(roundedS, seconds(interval) ?? seconds(panel.interval) ?? DEFAULT_SCRAPE_S);
-    return { expr: interpolate(expr, { ...this.values, __rate_interval, __interval: `${stepS}s` }), stepS };
+    const steps = { __rate_interval, __interval: `${stepS}s`, __interval_ms: String(1000 * stepS) };
+    return { expr: interpolate(expr, { ...this.values, ...steps }), stepS };
   }
 
   query(panel: Panel, target: Target): Promise<Result[]> {
@@ -105,10 +109,25 @@ export class DashboardView {
     return this.#prometheus.range(expr, aligned(this.#fromS), aligned(this.#toS), stepS);
   }
 
+  /** Returns a table's rows by the names of its columns, with numbers as numbers. Series with equal labels share a row. */
+  async rows(panel: Panel): Promise<Record<string, string | number>[]> {
+    const rows: Record<string, string | number>[] = [];
+    for (const target of panel.targets!) {
+      for (const { metric, value } of await this.query(panel, target)) {
+        const fits = (row: (typeof rows)[number]) =>
+          Object.entries(metric).every(([name, text]) => (row[name] ?? text) === text);
+        const row = rows.find(fits) ?? rows[rows.push({}) - 1]!;
+        Object.assign(row, metric, { [target.legendFormat!]: Number(value![1]) });
+      }
+    }
+    return rows;
+  }
+
   async #choicesOf({ query, regex = "", sort = 0 }: Variable): Promise<string[]> {
     const texts = await this.#textsOf(interpolate(typeof query === "string" ? query : query.query, this.values));
     const pattern = new RegExp(regex.slice(1, -1) || "(.*)");
-    const choices = [...new Set(texts.flatMap((text) => pattern.exec(text)?.[1] ?? []))];
+    const matches = texts.map((text) => pattern.exec(text));
+    const choices = [...new Set(matches.flatMap((match) => match?.groups?.["value"] ?? match?.[1] ?? []))];
     return sort === 0 ? choices : sort === 1 ? choices.sort() : choices.sort().reverse();
   }
 
@@ -118,7 +137,7 @@ export class DashboardView {
     const results = await this.#prometheus.query(/^query_result\((.+)\)$/.exec(query)![1]!, this.#toS);
     return results.map(({ metric: { __name__ = "", ...labels }, value }) => {
       const pairs = Object.entries(labels).map(([name, text]) => `${name}="${text}"`);
-      return `${__name__}{${pairs.join(", ")}} ${value![1]} ${value![0] * 1000}`;
+      return `${__name__}{${pairs.join(",")}} ${value![1]} ${value![0] * 1000}`;
     });
   }
 }

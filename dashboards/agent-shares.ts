@@ -1,0 +1,160 @@
+// Defines the first screen of the swarm health dashboard, which shows whether every agent is doing its share.
+
+import { MappingType, type ValueMapping } from "@grafana/grafana-foundation-sdk/dashboard";
+import type { Row } from "./frame.ts";
+import { latest, line, number, STALE_AFTER, states, W, WHOLE_RANGE } from "./panels.ts";
+import { generatorTile } from "./run-verdict.ts";
+import { labelColumns, rows } from "./tables.ts";
+
+/** An agent's states, from the least to the most serious. A load thread's verdict counts on from `sending`. */
+const STATES = {
+  idle: "#8e8e8e",
+  sending: "green",
+  strained: "yellow",
+  overloaded: "orange",
+  "no quorum": "purple",
+  silent: "red",
+};
+const codeOf = (state: keyof typeof STATES): number => Object.keys(STATES).indexOf(state);
+/** Only the table has this state, because the timeline shows it as the end of a bar. */
+const LEFT = codeOf("sending") + 0.5;
+const NAMED: ValueMapping[] = [
+  {
+    type: MappingType.ValueToText,
+    options: {
+      ...Object.fromEntries(Object.entries(STATES).map(([text, color], code) => [code, { text, color }])),
+      [LEFT]: { text: "left", color: "blue" },
+    },
+  },
+];
+const MAX_BARS = 10;
+
+const byAgent = (expr: string): string => `max by(instance) (${expr})`;
+const INFO = "loadswarm_agent_info";
+const SEEN = byAgent(`last_over_time(${INFO}${WHOLE_RANGE})`);
+const UP = byAgent(latest(INFO));
+/**
+ * An agent that leaves marks its series as stale. Without that mark, Prometheus returns the last value for five
+ * minutes. Nobody counts as silent while no agent pushes, because the time may lie in the future.
+ */
+const SILENT = `(${byAgent(INFO)} unless ${UP} and ${SEEN} and on() count(${UP}))`;
+const WAS_SILENT = `max_over_time(${SILENT}[$__range:\${short_seconds}s] @ end())`;
+
+const withoutQuorum = (window: string): string =>
+  `(min by(instance) (min_over_time(loadswarm_quorum${window})) == bool 0 > 0)`;
+const verdict = (window: string): string => byAgent(`max_over_time(loadswarm_agent_generator_verdict${window})`);
+
+const stateOf = (silent: string, window: string): string =>
+  `${codeOf("silent")} * ${silent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${codeOf("sending")} + ${verdict(window)}`;
+const WORST = `(${stateOf(WAS_SILENT, WHOLE_RANGE)} or 0 * ${SEEN})`;
+const GONE = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ end())`)} and on() count(last_over_time(${INFO}[${STALE_AFTER}] @ end())))`;
+const NEW = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ start())`)})`;
+const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
+
+const increaseOf = (series: string): string => `sum by(instance) (increase(${series}[$__range]))`;
+const STARTED = increaseOf("loadswarm_agent_iterations_total");
+/** The other reasons are limits of the test, which no agent could have done better with. */
+const MISSED = increaseOf(`loadswarm_agent_iterations_dropped_total{reason=~"late|no_connection|refused_target"}`);
+const SENT = `(${STARTED} / (${STARTED} + (${MISSED} or 0 * ${STARTED})))`;
+const MIN_SENT = 0.99;
+
+const agentCount = (id: number, title: string, description: string, agents: string) =>
+  number(
+    { id, title, description, unit: "locale", colour: "text", limits: [[1, "red"]] },
+    `count(${agents}) or 0 * count(${SEEN})`,
+  );
+
+const RATES = `sum by(instance) (rate(loadswarm_agent_iterations_total${W}))`;
+
+export const AGENT_SHARES: Row = {
+  id: 1,
+  panels: [
+    number({ title: "Agents", description: "Agents that pushed in the time range.", unit: "locale" }, `count(${SEEN})`),
+    agentCount(
+      40,
+      "Went silent",
+      "Agents that stopped pushing without leaving. Most often they have crashed.",
+      WAS_SILENT,
+    ),
+    agentCount(
+      101,
+      "Lost quorum",
+      "Agents that could not reach a majority at some time. They then send no load, unless the plan has onMinority: hold.",
+      withoutQuorum(WHOLE_RANGE),
+    ),
+    agentCount(
+      41,
+      "Fell behind",
+      "Agents that could not start over 1 % of their iterations. The swarm needs more agents or workers.",
+      `${SENT} < ${MIN_SENT}`,
+    ),
+    number(
+      {
+        id: 42,
+        title: "Sent nothing",
+        description:
+          "Agents that started no iteration while others did. They may have refused the run, or it has few VUs.",
+        unit: "locale",
+        colour: "text",
+        limits: [[1, "orange"]],
+      },
+      `count(${SEEN} unless ${STARTED} > 0 and on() sum(${STARTED}) > 0) or 0 * count(${SEEN})`,
+    ),
+    generatorTile(43),
+    states(
+      {
+        id: 44,
+        title: "Agents over time",
+        description: `The ${MAX_BARS} agents with the worst states, and then those that left or joined. A bar begins when an agent joins, and ends when it leaves.`,
+        mappings: NAMED,
+      },
+      {
+        expr: `(${stateOf(SILENT, `[${STALE_AFTER}]`)} or 0 * ${UP}) and topk(${MAX_BARS}, ${WORST_OR_LEFT} + (${NEW} / 4 or 0 * ${SEEN}))`,
+        legend: "{{instance}}",
+      },
+    ),
+    line(
+      {
+        id: 45,
+        title: "Iterations per second of one agent",
+        description: "The lines coincide while agents with equally many workers share the load evenly.",
+        unit: "suffix:/s",
+      },
+      { expr: `max(${RATES})`, legend: "busiest" },
+      { expr: `quantile(0.5, ${RATES})`, legend: "median" },
+      { expr: `min(${RATES})`, legend: "least busy" },
+    ),
+    rows(
+      {
+        id: 31,
+        title: "Each agent",
+        description: "One row for each agent of the time range, the worst first.",
+        height: 10,
+        sortBy: "worst state",
+      },
+      { name: "agent", label: "instance" },
+      ...labelColumns("node", "zone", "version"),
+      {
+        name: "worst state",
+        expr: `${WORST_OR_LEFT} * on(instance) group_left(node, zone, version) topk by(instance) (1, last_over_time(${INFO}[$__range]))`,
+        unit: "none",
+        mappings: NAMED,
+      },
+      { name: "part of the load", expr: `${STARTED} / scalar(sum(${STARTED}))`, unit: "percentunit", widthPx: 135 },
+      {
+        name: "sent of its share",
+        expr: SENT,
+        unit: "percentunit",
+        colour: "red",
+        limits: [[MIN_SENT, "text"]],
+        widthPx: 140,
+      },
+      {
+        name: "peak busy",
+        expr: byAgent("max_over_time(loadswarm_agent_load_thread_utilization_ratio[$__range])"),
+        unit: "percentunit",
+        decimals: 0,
+      },
+    ),
+  ],
+};
