@@ -1,11 +1,11 @@
 // Builds the URL of a distributed trace from the link template in a test's settings.
 
+import { webLinkOf } from "./web-link.ts";
+
 const PLACEHOLDER = "{traceId}";
 
-/** Accepts only HTTP(S) links without credentials: reports are shared, so a link must not run code or leak a password. */
 export function isTraceLink(template: string): boolean {
-  const url = /^https?:\/\//i.test(template) ? URL.parse(template.replaceAll(PLACEHOLDER, "0")) : null;
-  return url !== null && url.username + url.password === "" && template.includes(PLACEHOLDER);
+  return template.includes(PLACEHOLDER) && webLinkOf(template.replaceAll(PLACEHOLDER, "0")) !== null;
 }
 
 export const TRACE_LINK_RULE = `an http or https URL that contains ${PLACEHOLDER} and no user name or password`;
