@@ -19,6 +19,7 @@ import { Unmet } from "../metrics/unmet-rate.ts";
 import { TargetGuard } from "../net/guard.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { BlobRef } from "../plan/types.ts";
+import { grafanaHomeOf } from "../summary/grafana-link.ts";
 import { allowTimestamps } from "../timing/kernel-timestamps.ts";
 import type { Operators } from "../wire/permit.ts";
 import { Checks, clockText } from "./checks.ts";
@@ -227,6 +228,7 @@ export class Agent {
     const log = createLog(config.logLevel, config.name, config.node, config.logFormat);
     const operators = operatorsOf(config, log);
     if (config.workersWarning !== null) log.warn(config.workersWarning);
+    if (config.grafanaWarning !== null) log.warn(config.grafanaWarning);
     allowTimestamps(config.usesTimestamps);
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
@@ -274,6 +276,12 @@ export class Agent {
   /** Returns the name that identifies this swarm in permits, which operators sign to allow a run. */
   get swarm(): string {
     return this.#operators.swarm;
+  }
+
+  /** Returns the link to the list of runs in Grafana, if this agent's runs link there. */
+  get grafanaHome(): string | undefined {
+    const { grafana } = this.#config;
+    return grafana === null ? undefined : grafanaHomeOf(grafana.url);
   }
 
   get asksOperators(): boolean {

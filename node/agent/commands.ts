@@ -169,6 +169,7 @@ export class Commands {
         mustBePrepared ? preparedLeadMs(parsed.plan) : 0,
       ),
       needsQuorum: true,
+      grafana: config.grafana,
       origins: [...new Set(origins.map(originOf))].filter((origin) => origin.length <= MAX_ORIGIN_LENGTH),
       ...(permit === null ? {} : { permit }),
     });

@@ -13,6 +13,7 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
+import { withGrafanaLink } from "../summary/grafana-link.ts";
 import { withOutcome } from "../summary/judging/judge.ts";
 import { withoutTables } from "../summary/live-tables.ts";
 import { hasEnded } from "../summary/state.ts";
@@ -196,7 +197,8 @@ export class Results {
     if (reply.kind !== "summary") throw unexpected(reply);
     const isLive = !hasEnded(reply.summary);
     if (reply.isFolded && !isLive) return this.#gather(run);
-    const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
+    const linked = withGrafanaLink(reply.summary, this.#shell.machine.runs.get(run)?.spec.grafana);
+    const summary = reply.isFolded ? withoutTables(linked, tablesAtSeconds!) : linked;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
     const { exchanges } = reply;
     if (!isLive) return { summary: withOutcome(summary), exchanges };

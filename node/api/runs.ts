@@ -10,6 +10,7 @@ import { timeText } from "../common/time-text.ts";
 import { timeZoneOf } from "../engine/programs/time-zone.ts";
 import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
+import { grafanaLinkOf } from "../summary/grafana-link.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
 import { userOf } from "./access/user.ts";
@@ -267,11 +268,13 @@ function changeIn(body: string): Change {
 }
 
 export function publishedBody(agent: Agent, { run, created, warnings }: Extract<Published, { ok: true }>): object {
+  const { id, grafana } = run.spec;
   return {
-    run: run.spec.id,
+    run: id,
     plan: run.spec.plan.name,
     startsAt: timeText(run.control.startAtMs),
-    ...agent.results.waitingOf(run.spec.id),
+    ...agent.results.waitingOf(id),
+    ...(grafana && { grafanaLink: grafanaLinkOf(grafana.url, id, null) }),
     members: agent.members().length,
     acceptedBy: agent.member,
     created,

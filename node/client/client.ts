@@ -32,6 +32,8 @@ export interface PublishResponse {
   readonly startsAt: string | null;
   readonly queued?: NonNullable<Summary["queued"]>;
   readonly awaitsUpgradeOf?: string[];
+  /** The run's dashboard, without a time range. */
+  readonly grafanaLink?: string;
   readonly members: number;
   readonly acceptedBy: string;
   /** This is false if the run existed before the request. */

@@ -22,6 +22,8 @@ export interface Status {
   readonly scriptRefusal: string | null;
   /** Present if the agent was started by `loadswarm locust`. */
   readonly hasLocustfile?: true;
+  /** The list of runs in Grafana. Present if this agent has `--grafana-url` and pushes metrics. */
+  readonly grafanaHome?: string | undefined;
 }
 
 /** The response of POST /api/v1/validate. Only errors and warnings in the test's main file have a line and column. */

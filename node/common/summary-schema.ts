@@ -565,7 +565,7 @@ export const SUMMARY = v.object({
    * `durationSeconds` if requests began in the graceful stop, and is the whole run for a k6 script. Absent before 0.10.
    */
   countedSeconds: optional(amount),
-  /** The longest time that the plan's load can take. It is absent for a run without an end, and in summaries of 0.1.0. */
+  /** The longest time that the plan's load can take. It is absent for a run without an end. */
   plannedSeconds: optional(amount),
   /**
    * The run will end within this time, including its graceful stop and one attempt at its teardown. Absent once the run
@@ -575,8 +575,8 @@ export const SUMMARY = v.object({
   /** The origins that the plan sends load to. For a script, these are up to 20 of those that it has used so far. */
   targets: optional(v.array(v.string())),
   /**
-   * `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run, and `withoutTokens` counts those
-   * of 0.6 that measured no tokens in a run of 0.7. Each is absent if there were none.
+   * `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. Only summaries of 0.7 have
+   * `withoutTokens`. Each is absent if there were none.
    */
   agents: v.object({
     planned: v.number(),
@@ -811,6 +811,8 @@ export const SUMMARY = v.object({
   slowest: optional(v.array(SLOW_REQUEST)),
   /** The plan's `trace.link`. */
   traceLink: optional(v.string()),
+  /** The run's dashboard, if the publishing agent has `--grafana-url` and pushes metrics. */
+  grafanaLink: optional(v.string()),
   /**
    * Message counts for each `subscribe` step. `unobserved` messages were published while a subscriber was not
    * listening, or may still have been in flight when it left. `foreign` messages were published by another run.

@@ -100,7 +100,8 @@ function Disconnected({ error, status }: { error: ApiError; status: Status | nul
 function View({ route: [view, first, second], status }: { route: readonly string[]; status: Status }): VNode {
   const [failure] = useErrorBoundary();
   if (failure) return <Problems problems={[{ message: `this view failed: ${failure}`, hint: "reload the page" }]} />;
-  if (view === "runs") return first ? <Run run={first} tab={second} status={status} /> : <Runs />;
+  if (view === "runs")
+    return first ? <Run run={first} tab={second} status={status} /> : <Runs grafanaHome={status.grafanaHome} />;
   if (view === "new") return <Start tab={first} status={status} />;
   if (view === "compare" && first && second) return <Compare runs={[first, second]} />;
   if (view === "trend" && first) return <Trend plan={first} />;

@@ -14,6 +14,7 @@ import type { Pass, VuEvent } from "../plan/schedule/vu-passing.ts";
 import type { AbortKind, Plan } from "../plan/types.ts";
 import type { Frame } from "./frame.ts";
 import type {
+  Grafana,
   LineageId,
   LogLine,
   MemberId,
@@ -116,6 +117,7 @@ export type In =
       readonly by?: string | undefined;
       readonly permit?: string;
       readonly origins?: readonly string[];
+      readonly grafana?: Grafana | null;
       /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
       readonly leadMs?: number;
       /** If this is set, a new run is created only after a quorum has responded, and is refused otherwise. */

@@ -861,3 +861,6 @@ export const CLAIMS = {
   /** A message claims at most this many VUs of a scenario. That is more than the threads of an agent can run. */
   maxVus: 500_000,
 } as const;
+
+/** The longest `--grafana-url`. Every copy of a run's record has it, so a higher value would allow larger frames. */
+export const MAX_GRAFANA_URL_LENGTH = 512;

@@ -46,6 +46,12 @@ export interface Predecessor {
 /** A lineage is one swarm's succession of views. Its id is 16 hexadecimal digits derived from its founder's id. */
 export type LineageId = string;
 
+/** The Grafana that shows a run's metrics, and the time between two pushes of them. */
+export interface Grafana {
+  readonly url: string;
+  readonly pushMs: number;
+}
+
 /** The spec is the immutable part of a run. */
 export interface RunSpec {
   readonly id: RunId;
@@ -63,6 +69,8 @@ export interface RunSpec {
   readonly level?: number;
   /** The origins that a script is known to send requests to, so that every agent can check its allow-list beforehand. */
   readonly origins?: readonly string[];
+  /** The Grafana of the agent that published the run. The core only carries it. */
+  readonly grafana?: Grafana;
   /** Why this agent does not accept the permit. Each agent finds that out for itself (wire/codec.ts), so it is never sent. */
   readonly refusal?: string;
 }

@@ -1,9 +1,10 @@
 // Converts run records to and from their wire form. Every received plan is parsed and validated again.
 
 import { LoadswarmError } from "../common/errors.ts";
+import { webLinkOf } from "../common/web-link.ts";
 import type { ForgottenRun, SkippedRun, UnreadableRun } from "../core/frame.ts";
-import { MAX_ACTIVE_RUNS, MAX_ENDED_RUNS } from "../core/limits.ts";
-import { ACTION_KINDS, type RunControl, type RunRecord } from "../core/records.ts";
+import { MAX_ACTIVE_RUNS, MAX_ENDED_RUNS, MAX_GRAFANA_URL_LENGTH } from "../core/limits.ts";
+import { ACTION_KINDS, type Grafana, type RunControl, type RunRecord } from "../core/records.ts";
 import { MAX_UNREADABLE_REASON_LENGTH } from "../core/runs/unreadable-record.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
@@ -77,6 +78,7 @@ export function runFromWire(wire: Loose): RunRecord {
   if (planHash(received.document) !== received.planHash) throw invalid("a plan does not match its hash");
   const plan = placedPlan(planOf(received.document, received.planHash));
   const permit = text(wire, "permit");
+  const grafana = message(wire, "grafana");
   const origins = texts(wire, "origins");
   if (!origins.every((origin) => URL.parse(origin)?.hostname)) throw invalid("an origin of a run is not a URL");
   if (
@@ -102,9 +104,16 @@ export function runFromWire(wire: Loose): RunRecord {
       ...(level > 0 && { level }),
       ...(permit === "" ? {} : { permit }),
       ...(origins.length > 0 && { origins }),
+      ...(grafana && { grafana: grafanaFromWire(grafana) }),
     },
     control,
   };
+}
+
+function grafanaFromWire(wire: Loose): Grafana {
+  const url = text(wire, "url", MAX_GRAFANA_URL_LENGTH);
+  if (webLinkOf(url) === null) throw invalid("the Grafana of a run is not an HTTP URL without a login");
+  return { url, pushMs: timeMs(wire, "pushMs") };
 }
 
 function crossingFromWire(wire: Loose, stopReason: RunControl["stopReason"]): NonNullable<RunControl["crossing"]> {

@@ -195,6 +195,9 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       { ...RUN, spec: { ...RUN.spec, permit: `1.ed25519:${"x".repeat(43)}.1.${"0".repeat(64)}.${"y".repeat(86)}` } },
     ],
   },
+  "a run that links to Grafana": {
+    runs: [{ ...RUN, spec: { ...RUN.spec, grafana: { url: "https://g.test/?orgId=2", pushMs: 5000 } } }],
+  },
   "a rate that was changed": {
     runs: [
       {

@@ -54,3 +54,10 @@ for (const level of [8, 9])
     assert.deepEqual([sent.control.abort.cause, sent.control.abort.ceiling], [2, true]);
     assert.deepEqual(decodeFrame(bytes).runs, [run]);
   });
+
+it("a run whose Grafana could not be a link is refused", () => {
+  for (const url of ["", "javascript:alert(1)", "https://ana:pw@g.test/"]) {
+    const frame = encodeFrame({ runs: [{ ...RUN, spec: { ...RUN.spec, grafana: { url, pushMs: 5000 } } }] });
+    assert.throws(() => decodeFrame(frame), { code: "WIRE_INVALID" });
+  }
+});

@@ -20,6 +20,7 @@ import { isOperator } from "../../wire/permit.ts";
 import type { LogFormat } from "../log.ts";
 import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
+import { type CheckedGrafana, checkGrafana } from "./grafana-config.ts";
 import { isLoopback } from "./loopback.ts";
 import { type CheckedOtlp, checkOtlp, type OtlpConfig } from "./otlp-config.ts";
 import { checkDetail, checkRemoteWrite, REMOTE_WRITE_DEFAULTS, type RemoteWriteConfig } from "./remote-write-config.ts";
@@ -61,6 +62,8 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly remoteWrite?: RemoteWriteConfig | null;
   /** Metrics are exported by OTLP only if this is set. */
   readonly otlp?: OtlpConfig | null;
+  /** The address at which users open the Grafana that shows the pushed metrics. */
+  readonly grafanaUrl?: string | null;
   /** The detail level (`auto`, `full` or `lean`) decides whether metrics carry the names of requests and checks. */
   readonly metricsDetail?: string;
   /** The files of `planAtStart`, by their SHA-256. The agent keeps them until it exits. */
@@ -94,7 +97,7 @@ export interface HistoryConfig {
 export const MAX_HISTORY_RUNS = 5000;
 
 /** An `AgentConfig` after validation, with its addresses parsed and its files read. */
-export interface CheckedConfig extends Threads {
+export interface CheckedConfig extends Threads, CheckedGrafana {
   readonly listen: HostPort | null;
   readonly advertise: Advertise | null;
   readonly api: HostPort | null;
@@ -152,6 +155,8 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   checkOwnScript(config);
   if (listen !== null) checkListen(listen, swarmKey);
   const name = config.name === "" ? `${hostname()}-${process.pid}` : config.name;
+  const remoteWrite = checkRemoteWrite(config.remoteWrite ?? null);
+  const otlp = checkOtlp(config.otlp ?? null);
   return {
     listen,
     advertise: advertiseOf(config, swarmKey),
@@ -172,8 +177,9 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     targetUrl: checkTargetUrl(config.targetUrl ?? null),
     logLevel: config.logLevel,
     logFormat: config.logFormat ?? "json",
-    remoteWrite: checkRemoteWrite(config.remoteWrite ?? null),
-    otlp: checkOtlp(config.otlp ?? null),
+    remoteWrite,
+    otlp,
+    ...checkGrafana(config.grafanaUrl ?? null, remoteWrite, otlp),
     metricsDetail: checkDetail(config.metricsDetail ?? REMOTE_WRITE_DEFAULTS.detail),
     planAtStartBlobs: config.planAtStartBlobs ?? new Map(),
     allowScripts: config.allowScripts ?? false,

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { RunState } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { withGrafanaLink } from "../../summary/grafana-link.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { hasEnded } from "../../summary/state.ts";
 import type { Store } from "./store.ts";
@@ -89,7 +90,9 @@ export class Checkpoints {
         continue;
       }
       if (this.#dueAtMs.get(run) !== 0) this.#dueAtMs.set(run, performance.now() + pauseMsAfter(summary));
-      await store.put(bytesOf(known, { summary: asInterrupted(summary), exchanges }));
+      // The live link reaches until now, and this one must end with the run.
+      const interrupted = withGrafanaLink(asInterrupted(summary), known.spec.grafana);
+      await store.put(bytesOf(known, { summary: interrupted, exchanges }));
     }
   }
 

@@ -30,6 +30,7 @@ export function statusRoute(
       readOnly: isReadOnly(request),
       asksOperators: running.asksOperators,
       scriptRefusal: await scriptRefusalOf(running),
+      grafanaHome: running.grafanaHome,
       ...(hasLocustfile && { hasLocustfile }),
     };
   });

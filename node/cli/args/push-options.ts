@@ -86,6 +86,7 @@ export const PUSH = [
     "full, lean (omits request and check names), or auto, which is lean above 500 agents",
     { default: DEFAULTS.detail },
   ),
+  option("grafana-url", "string", "URL", "link each run to this Grafana, which shows the pushed metrics"),
 ] as const satisfies readonly OptionSpec[];
 
 const VOLUME_NAMES = ["remote-write-interval", "remote-write-histograms", "metrics-detail"] as const;
@@ -103,6 +104,7 @@ export function pushConfig(values: PushValues): {
   remoteWrite: RemoteWriteConfig;
   otlp: OtlpConfig;
   metricsDetail: string;
+  grafanaUrl: string | null;
 } {
   return {
     remoteWrite: {
@@ -126,6 +128,7 @@ export function pushConfig(values: PushValues): {
     },
     otlp: { url: values["otlp-url"], intervalMs: values["otlp-interval"] },
     metricsDetail: values["metrics-detail"],
+    grafanaUrl: values["grafana-url"],
   };
 }
 

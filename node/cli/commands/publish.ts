@@ -8,6 +8,7 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { endlessWarning, waitingText } from "../../summary/queued.ts";
+import { grafanaNote } from "../../summary/rendering/grafana.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -55,6 +56,8 @@ export async function command(
     if (response.awaitsUpgradeOf ?? response.queued?.runsAhead)
       io.stderr.write(`${printable(`the run is ${waitingText(response)}`)}\n`);
     if (endless !== null) warn(endless, io);
+    const grafana = grafanaNote(response.grafanaLink);
+    if (grafana !== null) io.stderr.write(`${grafana}\n`);
     const json = JSON.stringify({ ...response, created: joined === null });
     io.stdout.write(`${values.json === "-" ? json : printable(response.run)}\n`);
     return EXIT.pass;

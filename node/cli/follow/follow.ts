@@ -14,6 +14,7 @@ import { warningsOf, warningText } from "../../summary/judging/findings.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
+import { grafanaNote } from "../../summary/rendering/grafana.ts";
 import { actionText, unreachedText } from "../../summary/rendering/subject.ts";
 import { asPartial, hasEnded } from "../../summary/state.ts";
 import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
@@ -253,6 +254,7 @@ async function untilEnded(
   });
   let isStopping = false;
   let isStopped = false;
+  let isLinked = false;
   const told = new Set<string>();
   const note = (text: string): void => progress.note(text);
   using errors = new RepeatedErrors(note);
@@ -262,6 +264,13 @@ async function untilEnded(
     const summary = await interrupts.unlessExiting(source.summary());
     if (summary === null) break;
     onSummary(summary);
+    // Until the run starts, its link has no range.
+    const grafana =
+      isLinked || summary.startedAt === null || hasEnded(summary) ? null : grafanaNote(summary.grafanaLink);
+    if (grafana !== null) {
+      note(grafana);
+      isLinked = true;
+    }
     for (const text of (summary.actions ?? []).filter(({ by }) => by !== summary.owner).map(actionText)) {
       if (!told.has(text)) progress.note(printable(`the run was ${text}`));
       told.add(text);

@@ -14,6 +14,7 @@ import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { currentPeriod, periodBrief } from "../../summary/periods.ts";
 import { endlessWarning, waitingText } from "../../summary/queued.ts";
+import { drawGrafanaLink } from "../../summary/rendering/grafana.ts";
 import { drawHappenings, drawNotes } from "../../summary/rendering/notes.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
@@ -90,6 +91,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       <CurrentPeriod summary={summary} />
       <div class="heading">
         <Title summary={summary} isKnown={error?.status !== 404} />
+        {drawGrafanaLink<VNode>(h, summary.grafanaLink)}
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
         {!status.readOnly && <Accept run={run} summary={summary} changed={refresh} />}
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}

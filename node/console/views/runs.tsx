@@ -1,11 +1,12 @@
 // Lists the swarm's runs with their verdicts, and lets the user choose two to compare.
 
-import type { VNode } from "preact";
+import { h, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Queued } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
 import type { Outcome } from "../../summary/judging/outcome.ts";
 import { waitingText } from "../../summary/queued.ts";
+import { drawGrafanaLink } from "../../summary/rendering/grafana.ts";
 import { clock, dateText } from "../../summary/words.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";
@@ -80,7 +81,7 @@ function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {
   );
 }
 
-export function Runs(): VNode {
+export function Runs({ grafanaHome }: { grafanaHome: string | undefined }): VNode {
   const [limit, setLimit] = useState(FIRST_RUNS);
   const { value, error } = usePoll<{ runs: RunEntry[] }>(`runs?limit=${limit}`, 3000);
   const [chosen, setChosen] = useState<readonly string[]>([]);
@@ -108,6 +109,7 @@ export function Runs(): VNode {
     <>
       <div class="heading">
         <h1>Runs</h1>
+        {drawGrafanaLink<VNode>(h, grafanaHome)}
         {runs.length > 1 && (
           <div class="controls">
             {pair.length < 2 && <span class="faint">Tick two runs to compare them.</span>}

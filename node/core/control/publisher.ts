@@ -45,7 +45,7 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
-    const { plan, document, planHash, keyHash, permit, origins = [] } = input;
+    const { plan, document, planHash, keyHash, permit, origins = [], grafana } = input;
     const level = levelOf(this.#membership.own());
     // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
@@ -82,6 +82,7 @@ export class Publisher {
         ...(permit === undefined ? {} : { permit }),
         ...(level > 0 && { level }),
         ...(origins.length > 0 && { origins }),
+        ...(grafana && { grafana }),
       },
       control: isSettled && plan.start.queue ? { ...control, ...this.#placed(nowMs) } : control,
     };

@@ -27,6 +27,7 @@ import {
 import { byGravity, rowName, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
+import { grafanaMarkdown } from "./grafana.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { subjectOf } from "./subject.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
@@ -46,6 +47,7 @@ export function markdown(summary: Summary): string {
   const blocks = [
     ...verdict(summary),
     subject.map(([label, entries]) => `**${label}** ${entries.map(code).join(", ")}`).join(" · "),
+    ...grafanaMarkdown(summary.grafanaLink),
     ...facts(summary),
     ...warnings(summary),
     ...happenings(summary),

@@ -33,6 +33,7 @@ import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
 import { DISTRIBUTION_TITLE, distributionsOf, drawDistribution } from "./distribution.ts";
 import { drawExample } from "./example.ts";
+import { drawGrafanaLink } from "./grafana.ts";
 import { drawHappenings, drawNotes, LEADING_CHARTS } from "./notes.ts";
 import { bad, badge, chartGrid, chartSection, foldedTable, good, pageOf, table } from "./page-parts.ts";
 import { factsOf } from "./subject.ts";
@@ -88,7 +89,7 @@ function head(summary: Summary, title: Markup): Markup {
       html`<div class="tile"><dt>${name}</dt><dd class="figure ${tone}">${value}</dd><dd class="faint">${note}</dd></div>`,
   );
   return html`${banner(summary)}
-<div class="heading"><h1>${title}</h1></div><dl class="tiles">${tiles}</dl>`;
+<div class="heading"><h1>${title}</h1>${drawGrafanaLink(element, summary.grafanaLink)}</div><dl class="tiles">${tiles}</dl>`;
 }
 
 function banner(summary: Summary): Markup {

@@ -2,6 +2,7 @@
 // checks, custom metrics, requests, execution, network), then the failures, iteration counts, errors and warnings.
 
 import { printable } from "../../common/printable.ts";
+import { webLinkOf } from "../../common/web-link.ts";
 import type { Metric, Summary } from "../../core/summary-type.ts";
 import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { agentCountText, peakNote } from "../agents.ts";
@@ -109,7 +110,7 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what another tool's summary lacks: who changed the run, its cost, timeline, instances, agents, zones, and what its failures share. */
+/** Returns what another tool's summary lacks: who changed the run, its cost, link, timeline, instances, agents, zones, and what its failures share. */
 export function supplementText(untrusted: Summary, options: TextOptions): string {
   const { colour = false, listsAll = false, failuresCommand } = options;
   const style = { ...styleOf(colour, listsAll, false), failuresCommand };
@@ -122,7 +123,7 @@ export function supplementText(untrusted: Summary, options: TextOptions): string
   const notes = [...absentHeader(untrusted), ...ofDivision.map(warningText)];
   return textOf(
     [
-      subject(facts, style),
+      [...subject(facts, style), ...grafanaLines(untrusted, style)],
       happenedLines(untrusted, style),
       [...unevenLines(untrusted, style), ...notes.map((text) => style.warn(`  ! ${printable(text)}`))],
       ...partLines(untrusted, style),
@@ -151,7 +152,7 @@ function textOf(sections: readonly string[][], style: Style): string {
 
 function fullSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
   return [
-    [...header(summary, style), ...subject(subjectOf(summary), style)],
+    [...header(summary, style), ...subject(subjectOf(summary), style), ...grafanaLines(untrusted, style)],
     thresholds(summary, style),
     [`  ${style.strong("█ TOTAL RESULTS")}`],
     checks(summary, style),
@@ -193,7 +194,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
   const isExplained =
     failures.length > 0 && rest.errors.every(({ kind }) => adviceFor(kind, testKindOf(summary)) === null);
   return [
-    subject([...run, ...subjectOf(summary)], style),
+    [...subject([...run, ...subjectOf(summary)], style), ...grafanaLines(untrusted, style)],
     compactThresholds(summary, style),
     compactResults(summary, style),
     stepLines(summary, style),
@@ -213,6 +214,12 @@ function subject(facts: ReturnType<typeof subjectOf>, style: Style): string[] {
   return facts.flatMap(([label, entries]) =>
     entries.map((entry, i) => `  ${style.faint((i === 0 ? label : "").padEnd(7))} ${style.name(entry)}`),
   );
+}
+
+/** A link works only if it is neither clipped nor wrapped. */
+function grafanaLines({ grafanaLink }: Summary, style: Style): string[] {
+  const link = webLinkOf(grafanaLink);
+  return link === null ? [] : [`  ${style.faint("grafana")} ${link}${UNWRAPPED}`];
 }
 
 /** Returns a copy with control characters escaped in every string and key, so that only our colour codes remain. */
