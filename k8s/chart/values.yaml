@@ -72,6 +72,10 @@ remoteWrite:
   # Agents push metrics to this URL. If it is empty, they push nothing.
   url: ""
 
+grafana:
+  # If the agents push metrics, each run links to this Grafana. Give the address at which users open it.
+  url: ""
+
 target:
   # POST /tests sends its load to this URL.
   url: ""

@@ -368,8 +368,13 @@ describe("the Helm chart", { skip }, () => {
   it("renders the same without the values that earlier releases lack, as in an upgrade with --reuse-values", () => {
     const added =
       `image.digest locust.digest jmeter imagePullSecrets commonLabels commonAnnotations affinity env envFrom
-      extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext`.split(/\s+/);
+      extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext grafana`.split(/\s+/);
     assert.deepEqual(templated(Object.fromEntries(added.map((name) => [name, null]))), templated());
+  });
+
+  it("refuses a Grafana that is no URL or has a login", () => {
+    for (const url of ["grafana:3000", "https://ana:pw@g.test"])
+      assert.throws(() => templated({ "grafana.url": url }), /grafana.url/);
   });
 
   it("refuses values that do not go together", () => {
@@ -398,6 +403,7 @@ describe("the Helm chart", { skip }, () => {
     allowTargets: ["10.0.0.0/8", "shop.example.com"],
     logLevel: "debug",
     "remoteWrite.url": "http://metrics.example.com/api/v1/write",
+    "grafana.url": "https://grafana.example.com/?orgId=2",
     "target.url": "http://shop.example.com/hit",
     options: { LOADSWARM_REMOTE_WRITE_HISTOGRAMS: "classic" },
     secrets: "o",
@@ -446,6 +452,7 @@ describe("the Helm chart", { skip }, () => {
     assert.equal(find(objects, "Deployment/loadswarm-extra")["spec"].replicas, 5);
     assert.deepEqual(configOf(objects), {
       LOADSWARM_ALLOW_TARGET: "10.0.0.0/8,shop.example.com",
+      LOADSWARM_GRAFANA_URL: "https://grafana.example.com/?orgId=2",
       LOADSWARM_LOG_LEVEL: "debug",
       LOADSWARM_OPERATORS: `${OPERATOR},${OPERATOR}`,
       LOADSWARM_PUBLISH: "/etc/loadswarm/plan/plan.yaml",

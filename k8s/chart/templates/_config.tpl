@@ -8,6 +8,7 @@
 {{- with .Values.operators }}{{ $_ := set $data "LOADSWARM_OPERATORS" (join "," .) }}{{ end }}
 {{- $_ := set $data "LOADSWARM_LOG_LEVEL" .Values.logLevel }}
 {{- with .Values.remoteWrite.url }}{{ $_ := set $data "LOADSWARM_REMOTE_WRITE_URL" . }}{{ end }}
+{{- with (.Values.grafana).url }}{{ $_ := set $data "LOADSWARM_GRAFANA_URL" . }}{{ end }}
 {{- with .Values.zone }}{{ $_ := set $data "LOADSWARM_ZONE" . }}{{ end }}
 {{- with (.Values.mesh).join }}{{ $_ := set $data "LOADSWARM_JOIN" (join "," .) }}{{ end }}
 {{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}

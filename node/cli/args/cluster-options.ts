@@ -65,6 +65,7 @@ export const UP = {
       "native, or classic for receivers such as Azure's (default: native)",
     ),
     flag("metrics-detail", "string", "LEVEL", "full, lean or auto, as for agent (default: auto)"),
+    flag("grafana-url", "string", "URL", "link each run to this Grafana; '' turns that off"),
     ...PROGRAMS.map(({ imageFlag }) => imageFlag),
     flag("pull-secret", "string", "NAME", "Secret in the namespace that logs in to the registry"),
     flag("toleration", "list", "KEY[=VALUE]:EFFECT", "also run on nodes with this taint; may be repeated"),

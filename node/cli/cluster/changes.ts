@@ -21,6 +21,7 @@ const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
   "remote-write-interval": ({ intervalMs }) => (intervalMs === undefined ? "" : formatDuration(intervalMs)),
   "remote-write-histograms": ({ histograms = "" }) => histograms,
   "metrics-detail": ({ detail = "" }) => detail,
+  "grafana-url": ({ grafanaUrl }) => grafanaUrl,
   ...Object.fromEntries(
     PROGRAMS.map((program) => [
       program.imageFlag.name,

@@ -1,6 +1,7 @@
 // Computes a swarm's settings from the flags of `up` and the settings that an earlier `up` stored.
 
 import { checkAllowEntry } from "../../agent/config/config.ts";
+import { checkGrafanaUrl } from "../../agent/config/grafana-config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
 import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
 import { defaultMemoryMiB, MIB, threadsWithin } from "../../budget/sizes.ts";
@@ -48,6 +49,7 @@ export interface Settings extends Site, Placement, PushSettings {
   readonly allowVus?: number | undefined;
   readonly allowDurationMs?: number | undefined;
   readonly remoteWriteUrl: string;
+  readonly grafanaUrl: string;
   /** Flags such as `hasLocust`, which say whether the image includes that tool. */
   readonly [field: `has${string}`]: boolean | undefined;
   readonly pullSecret: string;
@@ -67,6 +69,7 @@ export const DEFAULTS: Settings = {
   memoryMiB: defaultMemoryMiB(2),
   allowTargets: [],
   remoteWriteUrl: "",
+  grafanaUrl: "",
   pullSecret: "",
   historyClaim: "",
   assignsUserIds: false,
@@ -100,7 +103,7 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     checkPushUrl(remoteWriteUrl, "--remote-write-url", { example: "http://prometheus:9090/api/v1/write", login });
   }
   if (pullSecret) checkObjectName("--pull-secret", pullSecret);
-  const historyClaim = values["history-claim"];
+  const { "history-claim": historyClaim, "grafana-url": grafanaUrl } = values;
   if (historyClaim) checkObjectName("--history-claim", historyClaim);
   return {
     ...(image !== null && { image: checkImage(image) }),
@@ -112,6 +115,7 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     ...(memory !== null && { memoryMiB: Math.ceil(memory / 2 ** 20) }),
     ...(allowTargets !== null && { allowTargets }),
     ...(remoteWriteUrl !== null && { remoteWriteUrl }),
+    ...(grafanaUrl !== null && { grafanaUrl: grafanaUrl && checkGrafanaUrl(grafanaUrl) }),
     ...Object.fromEntries(
       PROGRAMS.flatMap((program) => {
         const isWanted = values[program.imageFlag.name];

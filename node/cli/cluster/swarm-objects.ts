@@ -62,7 +62,7 @@ function pullSecretsOf({ pullSecret }: Settings): Fields {
 
 function configOf(settings: Settings, operator: string): KubeObject {
   const { allowTargets, remoteWriteUrl, intervalMs, histograms, detail, zone, join } = settings;
-  const { allowRate, allowVus, allowDurationMs } = settings;
+  const { allowRate, allowVus, allowDurationMs, grafanaUrl } = settings;
   const config = manifest("base/config.yaml");
   config.metadata.annotations = { [SETTINGS]: JSON.stringify(settings) };
   Object.assign(config["data"], {
@@ -80,6 +80,7 @@ function configOf(settings: Settings, operator: string): KubeObject {
     ...(intervalMs !== undefined && { LOADSWARM_REMOTE_WRITE_INTERVAL: `${intervalMs}ms` }),
     ...(histograms !== undefined && { LOADSWARM_REMOTE_WRITE_HISTOGRAMS: histograms }),
     ...(detail !== undefined && { LOADSWARM_METRICS_DETAIL: detail }),
+    ...(grafanaUrl !== "" && { LOADSWARM_GRAFANA_URL: grafanaUrl }),
     ...Object.fromEntries(
       programsOf(settings).map(({ option, pathInImage }) => [`LOADSWARM_${option.name.toUpperCase()}`, pathInImage]),
     ),

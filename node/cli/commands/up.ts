@@ -1,5 +1,6 @@
 // `loadswarm up` starts a swarm in a Kubernetes namespace, or changes the one that it has started there.
 
+import { NO_GRAFANA_LINKS } from "../../agent/config/grafana-config.ts";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { newTestSwarmName } from "../../client/kubernetes/pods.ts";
@@ -7,6 +8,7 @@ import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import { shellWord } from "../../common/shell-word.ts";
+import { grafanaHomeOf } from "../../summary/grafana-link.ts";
 import { measuredRun } from "../capacity/measured.ts";
 import { activeRuns, runText } from "../cluster/active-runs.ts";
 import { fitAgents, type Room, sizeInPatch } from "../cluster/agent-size.ts";
@@ -154,7 +156,8 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
 function sizeLines(settings: Settings, { values }: Invocation<"up">): string[] {
   // Omit the estimate of pushed metrics if --for has already printed it. A DaemonSet's size is not known yet.
   const pushes = values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
-  return [...threadLines(settings), ...pushes];
+  const isUnlinked = values["grafana-url"] && settings.remoteWriteUrl === "";
+  return [...threadLines(settings), ...pushes, ...(isUnlinked ? [`warning: ${NO_GRAFANA_LINKS}`] : [])];
 }
 
 /** Returns what gives the existing Secrets the labels of the patch. It has no data, so applying it keeps their keys. */
@@ -164,11 +167,13 @@ function secretLabels(own: readonly KubeObject[], { patch }: Settings): KubeObje
 }
 
 function resultText(place: Place, settings: Settings, { pods, others }: Formed, test: string): string {
+  const { grafanaUrl, remoteWriteUrl } = settings;
   const seeds = joinAddresses(settings, pods).join(",");
   const lines = [
     `${pods.length === 1 ? "1 agent is" : `${pods.length} agents are`} one swarm in ${placeText(place)}${others === 0 ? "" : `, with ${others} more at other sites`}`,
     ...(seeds === "" ? [] : [`  Add a site:  --join ${seeds} --keys-from ${shellWord(place.context ?? "CONTEXT")}`]),
     `  Run a test:  ${loadswarmText(place, `publish ${shellWord(test)}`)}`,
+    ...(grafanaUrl !== "" && remoteWriteUrl !== "" ? [`  See runs:    ${grafanaHomeOf(grafanaUrl)}`] : []),
     `  Remove it:   ${loadswarmText(place, "down")}`,
   ];
   return `${lines.join("\n")}\n`;

@@ -67,6 +67,7 @@ const REFUSALS = {
   "a ceiling of 0": [{}, [...UP, "--allow-rate", "0"], /--allow-rate: "0" is not at least/],
   "a URL as a target": [{}, [...UP, "--allow-target", "http://shop/"], /--allow-target "http:\/\/shop\/"/],
   "a password in a URL": [{}, [...UP, "--remote-write-url", "http://a:b@c/"], /contains a user or password/],
+  "a Grafana that is no URL": [{}, [...UP, "--grafana-url", "grafana"], /--grafana-url "grafana" is not an HTTP URL/],
   "no right to make the namespace": [
     { forbidden: ["create namespaces"] },
     ["up", "k8s://new"],
@@ -144,6 +145,16 @@ describe("up", { concurrency: 4 }, () => {
     ).data;
     assert.deepEqual([LOADSWARM_ALLOW_RATE, LOADSWARM_ALLOW_VUS, LOADSWARM_ALLOW_DURATION], ["100", undefined, "2h"]);
     assert.match(shown, /--allow-vus changes from 10 to none/);
+  });
+
+  it("sets, keeps and removes Grafana's URL, and warns if nothing is pushed", async () => {
+    const urlIn = ({ applied }) => find(applied, "ConfigMap/loadswarm").data.LOADSWARM_GRAFANA_URL;
+    const objects = installed({ grafanaUrl: "https://g.test/", remoteWriteUrl: "http://p.test/w" });
+    const set = await up({}, "--grafana-url", "https://g.test");
+    const [kept, removed] = [await up({ objects }), await up({ objects }, "--grafana-url", "")];
+    assert.deepEqual([set, kept, removed].map(urlIn), ["https://g.test/", "https://g.test/", undefined]);
+    assert.match(set.shown, /warning: runs link to Grafana only if/);
+    assert.match(removed.shown, /--grafana-url changes from https:\/\/g.test\/ to none/);
   });
 
   it("makes only the keys that an interrupted up has left out, with the token that exists", async () => {
