@@ -3,8 +3,8 @@
 
 import { VariableHide } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Row } from "./frame.ts";
-import { latest, line } from "./panels.ts";
-import { F, percentiles, perSecond, SCENARIO } from "./run-queries.ts";
+import { latest, line, number } from "./panels.ts";
+import { F, lastInRange, percentiles, perSecond, SCENARIO, total } from "./run-queries.ts";
 import { choice, queryVariable, type Variable } from "./variables.ts";
 
 /** `names` is a regular expression for the names that the test gave its metrics. */
@@ -42,19 +42,51 @@ export const TREND = "loadswarm_trend_${trend}";
 const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}${SCENARIO}}`);
 const RATE = "loadswarm_rate_${rate}_total";
 
+const PASSED = `${SCENARIO},result="pass"`;
+
+/** A type that the test does not use still has one panel, which says so. */
+const ofType = (type: string) => ({ repeat: type, noValue: `no ${type}s`, unit: "locale" });
+
 export const CUSTOM_METRICS: Row = {
   title: "Custom metrics",
   id: 400,
   isCollapsed: true,
   panels: [
+    number(
+      { ...ofType("counter"), title: "Counter $counter: count", description: "Sum over all agents in the time range." },
+      total(COUNTER, SCENARIO),
+    ),
+    number(
+      {
+        ...ofType("gauge"),
+        title: "Gauge $gauge (latest)",
+        description: "The highest of the agents' last values in the time range.",
+      },
+      lastInRange(`max(${GAUGE})`),
+    ),
+    number(
+      {
+        ...ofType("rate"),
+        title: "Rate $rate: overall",
+        description: "Fraction of the added values that were true or not zero.",
+        unit: "percentunit",
+        decimals: 2,
+      },
+      `${total(RATE, PASSED)} / ${total(RATE, SCENARIO)}`,
+    ),
+    number(
+      {
+        ...ofType("trend"),
+        title: "Trend $trend: p95",
+        description: "The unit is that in which the script recorded the values.",
+      },
+      `histogram_quantile(0.95, sum(rate(${TREND}{${F}${SCENARIO}}[$__range])))`,
+    ),
     line(
       {
-        id: 405,
         title: "Counter $counter per second",
         description: "After a negative amount, an agent's part stays at its highest value.",
-        noValue: "The test has no counters",
-        unit: "locale",
-        repeat: "counter",
+        ...ofType("counter"),
       },
       { expr: perSecond(COUNTER, SCENARIO, "scenario"), legend: "{{scenario}}" },
     ),
@@ -62,10 +94,8 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Gauge $gauge",
         description: "Each agent reports the latest value that it has set, so the lines show their range.",
-        noValue: "The test has no gauges",
-        unit: "locale",
+        ...ofType("gauge"),
         isSigned: true,
-        repeat: "gauge",
       },
       ...["min", "avg", "max"].map((name) => ({ expr: `${name}(${GAUGE})`, legend: name })),
     ),
@@ -73,13 +103,12 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Rate $rate",
         description: "Fraction of the added values that were true or not zero.",
-        noValue: "The test has no rates",
+        ...ofType("rate"),
         unit: "percentunit",
         max: 1,
-        repeat: "rate",
       },
       {
-        expr: `${perSecond(RATE, `${SCENARIO},result="pass"`, "scenario")} / ${perSecond(RATE, SCENARIO, "scenario")}`,
+        expr: `${perSecond(RATE, PASSED, "scenario")} / ${perSecond(RATE, SCENARIO, "scenario")}`,
         legend: "{{scenario}}",
       },
     ),
@@ -87,10 +116,8 @@ export const CUSTOM_METRICS: Row = {
       {
         title: "Trend $trend",
         description: "Percentiles over all agents, in the unit in which the script recorded the values.",
-        noValue: "The test has no trends",
-        unit: "locale",
+        ...ofType("trend"),
         isSigned: true,
-        repeat: "trend",
       },
       ...percentiles(TREND, SCENARIO),
     ),

@@ -138,6 +138,15 @@ const DELIVERY: Row = {
       ...labelColumns("request"),
       ...["received", ...UNDELIVERED].map((name) => ({ name, expr: lastInRange(delivery(name)) })),
     ),
+    line(
+      {
+        title: "Clock error",
+        description: "The agents' clocks may add this much to message_e2e_latency, or take it off.",
+        noValue: NO_SUBSCRIBERS,
+        unit: "s",
+      },
+      { expr: `max(${latest(`loadswarm_delivery_clock_error_seconds{${F}}`)})`, legend: "at most" },
+    ),
   ],
 };
 

@@ -137,7 +137,7 @@ const NO_BASE = withLabel(
 const BOTH: readonly Column[] = [
   { name: "side", label: "side", widthPx: 70 },
   { name: "id", label: "run_id", widthPx: 240 },
-  { name: "start", expr: ofBoth(started), unit: "dateTimeAsIso", widthPx: 160 },
+  { name: "started", expr: ofBoth(started), unit: "dateTimeAsIso", widthPx: 160 },
   { name: "state", label: "state", mappings: STATES, widthPx: 100 },
   { name: "verdict", label: "result", mappings: VERDICTS, widthPx: 110 },
   { name: "p95", expr: ofBoth((side) => REPORTS[side].p95), unit: "s", widthPx: 80 },

@@ -42,7 +42,7 @@ const COLUMNS: readonly Column[] = [
   { name: "owner", label: "owner", widthPx: 130 },
   { name: "revision", expr: DESCRIBED, isHidden: true },
   {
-    name: "start",
+    name: "started",
     expr: `1000 * (${ofEach(RUNS.time("start"), unreportedStarts(RUNS))})`,
     unit: "dateTimeAsIso",
     widthPx: 160,

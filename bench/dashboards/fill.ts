@@ -5,7 +5,8 @@ import type { NativeHistogram } from "../../node/metrics/histograms/native.ts";
 import { BYTES, tag, writePoints } from "../../node/outputs/remote-write/encode-point.ts";
 import { V1_FIELDS } from "../../node/outputs/remote-write/encode-v1.ts";
 import type { Point, Series } from "../../node/outputs/remote-write/series-table.ts";
-import type { Prometheus, Result } from "../../test/support/prometheus.ts";
+import type { Prometheus } from "../../test/support/prometheus.ts";
+import type { Result } from "../../test/support/query-api.ts";
 import { SAMPLE_SECONDS } from "./sample.ts";
 
 export const PUSH_SECONDS = 5;

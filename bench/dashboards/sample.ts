@@ -6,7 +6,8 @@ import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { HistogramMode } from "../../node/outputs/remote-write/series-table.ts";
-import { Prometheus, type Result } from "../../test/support/prometheus.ts";
+import { Prometheus } from "../../test/support/prometheus.ts";
+import type { Result } from "../../test/support/query-api.ts";
 import { sized } from "../options.ts";
 
 export interface Sample extends Readonly<Record<HistogramMode, readonly Result[]>> {

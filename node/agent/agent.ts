@@ -25,6 +25,7 @@ import type { Operators } from "../wire/permit.ts";
 import { Checks, clockText } from "./checks.ts";
 import { Commands, startLeadMsOf } from "./commands.ts";
 import type { CheckedConfig } from "./config/config.ts";
+import { pushMsOf } from "./config/grafana-config.ts";
 import { CostMeter, usageOf } from "./cost-meter.ts";
 import { createLog, type Logger } from "./log.ts";
 import { type MemberView, memberViews } from "./member-view.ts";
@@ -474,7 +475,7 @@ export class Agent {
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
       summary: (run, tablesAtSeconds) => this.results.gather(run, tablesAtSeconds, ANY_POINTS),
       waitingOf: (run) => this.results.waitingOf(run),
-      pushMs: config.remoteWrite?.intervalMs ?? config.otlp?.intervalMs ?? 0,
+      pushMs: pushMsOf(config.remoteWrite, config.otlp),
       runsRefused: () => this.#shell.machine.runs.refused + this.#operators.refused,
     });
   }

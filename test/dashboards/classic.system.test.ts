@@ -19,9 +19,8 @@ const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
 const skip = isMissing && process.env["CI"] === undefined ? "promtool is not installed" : false;
 const VARIABLES = {
   run_id: "r",
-  base: "r",
+  protocol: "grpc",
   trend: "t",
-  shift: "60",
   step: "1m",
   __rate_interval: "20s",
   __range: "5m",
@@ -29,12 +28,13 @@ const VARIABLES = {
 
 it("every histogram query sees responses of 45 s in classic histograms", { skip }, (t) => {
   const queries = Object.values(DASHBOARDS)
+    .filter((build) => build !== DASHBOARDS["run-comparison"])
     .flatMap((build) => queriesOf(build()))
     .filter(({ expr, type }) => expr.includes("histogram_") || type === "heatmap")
-    // A spread of percentiles is not in seconds of response time.
-    .filter(({ expr }) => !expr.startsWith("stddev") && !OF_RANGES.test(expr))
+    // These have a part that the series below do not match.
+    .filter(({ expr }) => !OF_RANGES.test(expr) && !/request!=""|outcome="ok"/.test(expr))
     .map(({ expr }) => resolve(expr, VARIABLES));
-  assert.ok(queries.length > 20);
+  assert.ok(queries.length > 15);
   const buckets = queries.flatMap((expr) => parse(expr).selectors).filter(({ metric }) => metric.endsWith("_bucket"));
   const points = classicHistogram({ index: [BOUNDS.findIndex((ms) => ms > 45_000)], count: [1], sum: 45_000 });
   const input_series = [...new Set(buckets.map(({ metric }) => metric.replace(/_bucket$/, "")))].flatMap((name) =>

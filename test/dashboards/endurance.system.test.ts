@@ -57,7 +57,7 @@ function assertValue(expr: string, input_series: object[], eval_time: string, va
 }
 
 describe("the count of steps below the planned rate", { skip }, () => {
-  const { expr } = queriesOf(endurance()).find(({ panel }) => panel === "Steps below the planned rate")!;
+  const { expr } = queriesOf(endurance()).find(({ panel }) => panel === "Steps below the plan")!;
   for (const [name, fromS, toS, missed, expected] of [
     ["is 0 for a run that missed nothing but started and ended mid-step", 85, 700, 0, 0],
     ["is 0 for a run that ended just before the end of a step", 85, 715, 0, 0],

@@ -52,9 +52,6 @@ export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
 export const OF_FEATURES =
   /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
 
-/** Matches the percentiles that only a large swarm has, unless a query falls back to them. */
-export const OF_LARGE_SWARMS = /^(?!.*histogram_quantile).*loadswarm_swarm_request_duration_seconds/;
-
 /** The hidden variables have these values for a small swarm of today's agents that push every five seconds. */
 const HIDDEN = {
   push_seconds: "5",
@@ -65,7 +62,12 @@ const HIDDEN = {
   repeats: "loadswarm",
   restarted: "no-agent-has-restarted",
   restart_step: "1h",
+  short_seconds: "12",
+  scenario: ".*",
+  request: ".*",
+  unreported: "loadswarm",
   __interval: "5s",
+  __interval_ms: "5000",
 };
 
 export function resolve(expr: string, variables: Readonly<Record<string, string>>): string {

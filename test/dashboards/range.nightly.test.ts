@@ -10,7 +10,6 @@ import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { DashboardQueries } from "../support/dashboard-queries.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
-import { statOf, tableOf } from "./grafana/display.ts";
 
 const skip = process.env["CI"] === undefined && prometheusMissing !== null ? prometheusMissing : false;
 /** The load comes in bursts, and ranges begin and end between them, where every request has been pushed. */
@@ -58,13 +57,13 @@ it("the counts in a range are the target's, while agents join, leave, crash and 
   const edgesS = [quietS[0] - 900, ...quietS];
   for (const [fromS, toS] of edgesS.flatMap((fromS, i) => edgesS.slice(i + 1).map((toS) => [fromS, toS]))) {
     const view = await DashboardQueries.open(runOverview(), prometheus, fromS, toS);
-    const panelOf = (type) => view.openPanels.find((one) => one.title === "Requests" && one.type === type);
-    const columns = await tableOf(view, panelOf("table"));
-    const sumOf = (name) => columns.find((one) => one.name === name).texts.reduce((sum, text) => sum + Number(text), 0);
+    const rowsOf = (title) => view.rows(view.openPanels.find((one) => one.title === title));
+    const [[tile], rows] = await Promise.all(["Requests", "Requests (percentiles ${scope})"].map(rowsOf));
+    const sumOf = (name) => rows.reduce((sum, row) => sum + row[name], 0);
     const inRange = received.filter(({ atS }) => atS > fromS && atS <= toS);
     assert.deepEqual(
-      [(await statOf(view, panelOf("stat"))).text, sumOf("requests"), sumOf("failed")],
-      [inRange.length.toLocaleString(), inRange.length, inRange.filter(({ isFailed }) => isFailed).length],
+      [tile.value, sumOf("requests"), sumOf("failed")],
+      [inRange.length, inRange.length, inRange.filter(({ isFailed }) => isFailed).length],
     );
     if (fromS === edgesS[0] && toS === edgesS.at(-1)) assert.deepEqual(view.choices.restarted, ["b", "c"]);
   }

@@ -69,7 +69,10 @@ describe("the run overview of real agents", { skip }, () => {
       };
       const number = async (title) => Number((await query(title))[0]?.value[1]);
       const [total, failed, p95] = await Promise.all(["Requests", "Failed", "p95"].map(number));
-      const rows = (await query("Requests", "table")).map(({ metric, value }) => [metric.request, Number(value[1])]);
+      const rows = (await query("Requests (percentiles ${scope})", "table")).map(({ metric, value }) => [
+        metric.request,
+        Number(value[1]),
+      ]);
       return {
         view,
         pay: new Map(rows).get("pay"),

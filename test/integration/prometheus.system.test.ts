@@ -10,7 +10,8 @@ import { DASHBOARDS } from "../../dashboards/main.ts";
 import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
-import { annotationsOf, OF_FEATURES, OF_LARGE_SWARMS, OF_RANGES, queriesOf, resolve } from "../dashboards/queries.ts";
+import { assertAnswered, assertReported } from "../dashboards/answers.ts";
+import { queriesOf, resolve } from "../dashboards/queries.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
@@ -260,38 +261,11 @@ describe("three agents and Prometheus", { skip }, () => {
     );
   });
 
-  for (const [name, build] of Object.entries(DASHBOARDS)) {
-    if (name === "protocols") continue;
-    it(`dashboard ${name}: every query on a plain HTTP plan has finite values`, async () => {
-      const variables = {
-        run_id: summary.run,
-        base: summary.run,
-        shift: "1",
-        window: "8s",
-        step: "4s",
-        __rate_interval: "5s",
-        __range: "1m",
-      };
-      for (const { panel, type, expr } of queriesOf(build())) {
-        if (OF_RANGES.test(expr) || OF_FEATURES.test(expr) || OF_LARGE_SWARMS.test(expr)) continue;
-        const query = resolve(expr, variables);
-        const isNow = type === "stat" || type === "table";
-        // Graphs are queried while both the run and Prometheus were up, and stats and tables over the whole run.
-        const results = isNow
-          ? await prometheus.query(query, startS + SECONDS)
-          : await prometheus.range(query, startS + UP_AT + 2, startS + SECONDS, 1);
-        // There is no throttling metric on a machine where no cgroup limits the CPU.
-        if (!query.includes(HEALTH_METERS.cpuThrottled.name))
-          assert.ok(results.length > 0, `${panel}: nothing for ${query}`);
-        for (const { value, values = [], histograms = [] } of results) {
-          const numbers = [...(value === undefined ? [] : [value]), ...values].map(([, text]) => Number(text));
-          assert.equal(histograms.length > 0, type === "heatmap", `${panel}: ${query}`);
-          assert.ok(numbers.length + histograms.length > 0, `${panel}: no values for ${query}`);
-          for (const number of numbers) assert.ok(Number.isFinite(number), `${panel}: ${number} for ${query}`);
-        }
-      }
-    });
-  }
+  it("the dashboards have the summary's verdict", () => assertReported(prometheus, summary));
+
+  for (const name of Object.keys(DASHBOARDS))
+    it(`dashboard ${name}: every panel of a plain HTTP plan has values`, () =>
+      assertAnswered(name, prometheus, summary));
 
   it("the panels by zone have a line for each zone, and the zones' totals equal the summary's", async () => {
     const queries = queriesOf(DASHBOARDS["run-overview"]!()).filter(({ panel }) => panel.includes("by zone"));
@@ -308,22 +282,6 @@ describe("three agents and Prometheus", { skip }, () => {
         summary.zones![zone]!.requests,
       );
     }
-  });
-
-  it("annotations mark the run's events, and no crash or stop", async () => {
-    const marks = annotationsOf(DASHBOARDS["run-overview"]!());
-    const found = await Promise.all(
-      marks.map(
-        async ({ panel, expr }) =>
-          [
-            panel,
-            (await prometheus.range(resolve(expr, { __rate_interval: "20s" }), startS - 20, endS, 1)).length > 0,
-          ] as const,
-      ),
-    );
-    const happened = found.filter(([, isMarked]) => isMarked).map(([name]) => name.replace(/ \(\w+\)$/, ""));
-    for (const name of ["Published", "Started and ended"]) assert.ok(happened.includes(name), happened.join(", "));
-    for (const name of ["Crashed", "Stopped"]) assert.ok(!happened.includes(name), happened.join(", "));
   });
 
   it("an agent that leaves marks its series as stale", async () => {

@@ -9,9 +9,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DASHBOARDS } from "../../dashboards/main.ts";
 import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { HEALTH_METERS, METERS, RUN_METERS } from "../../node/metrics/catalogue/meters.ts";
+import { HEALTH_METERS, RUN_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { CLASSIC_BOUNDS } from "../../node/metrics/histograms/classic.ts";
-import { OF_FEATURES, OF_LARGE_SWARMS, OF_RANGES, parse, queriesOf, resolve } from "../dashboards/queries.ts";
+import { assertAnswered, assertReported } from "../dashboards/answers.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { until } from "../support/until.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
@@ -23,7 +23,6 @@ const RATE = 100;
  */
 const STEP_S = 5;
 const SECONDS = 2 * STEP_S + 1;
-const HISTOGRAMS = new Set<string>(METERS.filter(({ type }) => type === "histogram").map(({ name }) => name));
 
 const skip = process.env["CI"] === undefined && victoriaMetricsMissing !== null ? victoriaMetricsMissing : false;
 
@@ -136,29 +135,10 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     assert.ok((await victoria.number(`sum(loadswarm_remote_write_samples_total{result="sent"})`)) > 100);
   });
 
-  it("every query on a plain HTTP plan that asks for no histogram has finite values", async () => {
-    const spans = { window: `${2 * STEP_S}s`, step: `${STEP_S}s`, __rate_interval: "4s", __range: "1m" };
-    const variables = { run_id: summary.run, base: summary.run, shift: "1", ...spans };
-    // This run has no throttling, thresholds, drops or errors, so those metrics are absent.
-    const absent = /cpu_throttled|threshold_ok|iterations_dropped|errors_total/;
-    for (const [name, build] of Object.entries(DASHBOARDS)) {
-      for (const { panel, expr } of queriesOf(build())) {
-        if (OF_FEATURES.test(expr) || OF_LARGE_SWARMS.test(expr)) continue;
-        const query = resolve(expr, variables);
-        // Only native histograms are stored with `vmrange`.
-        if (
-          absent.test(query) ||
-          OF_RANGES.test(query) ||
-          parse(query).selectors.some(({ metric }) => HISTOGRAMS.has(metric))
-        )
-          continue;
-        const results = await victoria.query(query, startS + SECONDS);
-        assert.ok(results.length > 0, `${name}, ${panel}: nothing for ${query}`);
-        for (const { value } of results)
-          assert.ok(Number.isFinite(Number(value![1])), `${name}, ${panel}: ${value![1]} for ${query}`);
-      }
-    }
-  });
+  it("the dashboards have the summary's verdict", () => assertReported(victoria, summary));
+
+  for (const name of Object.keys(DASHBOARDS))
+    it(`dashboard ${name}: every panel of a plain HTTP plan has values`, () => assertAnswered(name, victoria, summary));
 
   it("an agent that leaves marks its series as stale", async () => {
     const alive = () => victoria.query(`${HEALTH_METERS.residentMemory.name}{instance="agent-2"}`);

@@ -88,9 +88,9 @@ inCluster(() => {
     watched.catch(() => {});
     const isTheRate = (rate) => Math.abs(rate / RATE - 1) < 0.02;
     await untilShown("run-overview", "Agents", (agents) => agents === 5);
-    await untilShown("run-overview", "Iterations per second: planned and started", isTheRate, isTheRate);
-    await untilShown("swarm-health", "Views (latest)", (views) => views === 1);
-    await untilShown("swarm-health", "Sum of shares (latest)", (sum) => Math.abs(sum - 1) < 0.001);
+    await untilShown("run-overview", "Load: iterations per second", isTheRate, isTheRate);
+    await untilShown("swarm-health", "Views", (views) => views === 1);
+    await untilShown("swarm-health", "Sum of shares", (sum) => Math.abs(sum - 1) < 0.001);
   });
 
   step("goes on when most agents leave, among them the one that was given the test", async () => {

@@ -16,7 +16,7 @@ export const reading = (meter: Meter, value: Reading["value"], ...labels: string
   startMs: START,
 });
 export const requests = (value: number, request = "search") =>
-  reading(RUN_METERS.requests, value, "r-1", "browse", request, "2xx", "ok");
+  reading(RUN_METERS.requests, value, "r-1", "browse", request, "2xx", "ok", "");
 export const gauge = (value: number) => reading(HEALTH_METERS.residentMemory, value);
 export const share = (value: number) => reading(SWARM_METERS.share, value);
 export const durations = (sketch: SketchData, request = "search") =>

@@ -3,7 +3,7 @@
 // What a page shows is judged in Grafana itself (test/dashboards/judge).
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
-import type { Prometheus, Result } from "./prometheus.ts";
+import type { QueryApi, Result } from "./query-api.ts";
 
 export interface Target {
   readonly expr: string;
@@ -53,11 +53,11 @@ export class DashboardQueries {
   readonly openPanels: readonly Panel[];
   /** Each annotation is queried like a graph as wide as the screen. */
   readonly annotations: readonly Panel[];
-  readonly #prometheus: Prometheus;
+  readonly #prometheus: QueryApi;
   readonly #fromS: number;
   readonly #toS: number;
 
-  private constructor(dashboard: Dashboard, prometheus: Prometheus, fromS: number, toS: number) {
+  private constructor(dashboard: Dashboard, prometheus: QueryApi, fromS: number, toS: number) {
     this.#prometheus = prometheus;
     this.#fromS = fromS;
     this.#toS = toS;
@@ -72,7 +72,7 @@ export class DashboardQueries {
   /** Each variable takes its first choice or all, unless `chosen` has a value for it. Times are in seconds since the epoch. */
   static async open(
     dashboard: Dashboard,
-    prometheus: Prometheus,
+    prometheus: QueryApi,
     fromS: number,
     toS: number,
     chosen: Readonly<Record<string, string>> = {},
@@ -117,7 +117,7 @@ export class DashboardQueries {
         const fits = (row: (typeof rows)[number]) =>
           Object.entries(metric).every(([name, text]) => (row[name] ?? text) === text);
         const row = rows.find(fits) ?? rows[rows.push({}) - 1]!;
-        Object.assign(row, metric, { [target.legendFormat!]: Number(value![1]) });
+        Object.assign(row, metric, { [target.legendFormat || "value"]: Number(value![1]) });
       }
     }
     return rows;

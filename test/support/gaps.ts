@@ -1,7 +1,8 @@
 // Checks whether a Prometheus has every sample that the agents pushed.
 
 import { HEALTH_METERS } from "../../node/metrics/catalogue/meters.ts";
-import type { Prometheus, Result } from "./prometheus.ts";
+import type { Prometheus } from "./prometheus.ts";
+import type { Result } from "./query-api.ts";
 
 export interface Pushed {
   /** This maps each instance to the times of its pushes, in seconds since the epoch. */

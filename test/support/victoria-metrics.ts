@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "./free-port.ts";
-import type { Result } from "./prometheus.ts";
+import { QueryApi, type Result } from "./query-api.ts";
 import { until } from "./until.ts";
 
 const BINARY = ["/usr/bin/victoria-metrics", "/usr/local/bin/victoria-metrics"].find((path) => existsSync(path));
@@ -15,15 +15,14 @@ const BINARY = ["/usr/bin/victoria-metrics", "/usr/local/bin/victoria-metrics"].
 export const victoriaMetricsMissing =
   BINARY === undefined ? "VictoriaMetrics is not installed (apt-get install victoria-metrics)" : null;
 
-export class VictoriaMetrics {
-  readonly url: string;
+export class VictoriaMetrics extends QueryApi {
   readonly #folder: string;
   readonly #process: ChildProcess;
 
   private constructor(folder: string, port: number, process: ChildProcess) {
+    super(`http://127.0.0.1:${port}`);
     this.#folder = folder;
     this.#process = process;
-    this.url = `http://127.0.0.1:${port}`;
   }
 
   static async start(): Promise<VictoriaMetrics> {
@@ -48,20 +47,9 @@ export class VictoriaMetrics {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** Runs an instant query at `at` in seconds since the epoch, or now. */
-  async query(query: string, at: number | null = null): Promise<Result[]> {
+  override async query(query: string, at: number | null = null): Promise<Result[]> {
     // Queries do not see the samples of the last second until they are flushed.
     await fetch(`${this.url}/internal/force_flush`);
-    const parameters = new URLSearchParams({ query, nocache: "1", ...(at === null ? {} : { time: String(at) }) });
-    const response = await fetch(`${this.url}/api/v1/query`, { method: "POST", body: parameters });
-    const body = (await response.json()) as { status: string; error?: string; data: { result: Result[] } };
-    if (body.status !== "success") throw new Error(`${body.error} in ${query}`);
-    return body.data.result;
-  }
-
-  /** Runs a query whose result is one number, and returns NaN if the result is empty. */
-  async number(query: string, at: number | null = null): Promise<number> {
-    const [first] = await this.query(query, at);
-    return Number(first?.value?.[1] ?? Number.NaN);
+    return super.query(query, at);
   }
 }

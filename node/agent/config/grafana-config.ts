@@ -45,10 +45,13 @@ export function checkGrafana(
 ): CheckedGrafana {
   if (!text) return { grafana: null, grafanaWarning: null };
   const url = checkGrafanaUrl(text);
-  const intervalsMs = [
-    ...(remoteWrite !== null && remoteWrite.names !== "k6" ? [remoteWrite.intervalMs] : []),
-    ...(otlp?.url ? [otlp.intervalMs] : []),
-  ];
-  if (intervalsMs.length === 0) return { grafana: null, grafanaWarning: NO_GRAFANA_LINKS };
-  return { grafana: { url, pushMs: Math.max(...intervalsMs) }, grafanaWarning: null };
+  const pushMs = pushMsOf(remoteWrite, otlp);
+  if (pushMs === 0) return { grafana: null, grafanaWarning: NO_GRAFANA_LINKS };
+  return { grafana: { url, pushMs }, grafanaWarning: null };
+}
+
+/** Returns the longest interval at which an agent pushes the series of the dashboards, or 0 if it pushes none. */
+export function pushMsOf(remoteWrite: CheckedRemoteWrite | null, otlp: CheckedOtlp | null): number {
+  const ofRemoteWrite = remoteWrite !== null && remoteWrite.names !== "k6" ? remoteWrite.intervalMs : 0;
+  return Math.max(ofRemoteWrite, otlp?.url ? otlp.intervalMs : 0);
 }

@@ -252,8 +252,10 @@ export class AgentMetrics {
     const own = new Map(running.map((one) => [one.assignment.run, one]));
     return [...new Set([...this.#reported.keys(), ...own.keys()])].flatMap((run) => {
       const record = runs.get(run);
-      if (record === undefined || !runs.isOurs(record)) return [];
-      const series = (own.get(run) ?? this.#finished.get(run)?.measured)?.series.length ?? 0;
+      const measured = own.get(run) ?? this.#finished.get(run)?.measured;
+      // Agents that have lost their quorum form a new swarm after the run, and must still report how it ended.
+      if (record === undefined || (measured === undefined && !runs.isOurs(record))) return [];
+      const series = measured?.series.length ?? 0;
       const isOver = this.#finished.has(run) || !this.#activeRuns.has(run);
       return { record, series, isLean: this.#details.get(run) === "lean", hasEnded: isOver };
     });

@@ -91,8 +91,9 @@ export function reportReadings(record: RunRecord, summary: Summary, moment: Mome
     reading(M.requests, requests.total - requests.failed, "ok"),
     reading(M.requests, requests.failed, "fail"),
     ...(durations?.count ? [reading(M.duration, durations["p(95)"] / 1000, "0.95")] : []),
-    reading(M.load, loadRatioOf(summary)),
-    reading(M.lostAgents, agents.lost),
+    // Without a quorum, nobody knows yet whether the other agents are lost or carry on.
+    reading(M.load, summary.noQuorum ? Number.NaN : loadRatioOf(summary)),
+    reading(M.lostAgents, summary.noQuorum ? Number.NaN : agents.lost),
     ...thresholds.map((one) => reading(M.threshold, revision, ...thresholdLabels(one, summary))),
     ...periods
       .toSorted((a, b) => a.atSeconds - b.atSeconds)

@@ -12,6 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DASHBOARDS } from "../../../dashboards/main.ts";
 import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { HEALTH_METERS } from "../../../node/metrics/catalogue/meters.ts";
+import { opened } from "../../dashboards/answers.ts";
 import { OF_FEATURES, panelsOf, queriesOf, resolve } from "../../dashboards/queries.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
@@ -190,8 +191,17 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
     rmSync(folder, { recursive: true });
   });
 
+  /** Grafana repeats a panel for each value of a variable. A test chooses the one that it looks at. */
+  const chosen = {
+    counter: "orders",
+    gauge: "depth",
+    rate: "hits",
+    trend: "profit",
+    trend_ending: ".*",
+    protocol: "mqtt",
+  };
+
   function queryOf(run: string, expr: string, window = "5s"): string {
-    const chosen = { counter: "orders", gauge: "depth", rate: "hits", trend: "profit", trend_ending: "." };
     return resolve(expr, { ...chosen, run_id: runs[run].summary.run, __rate_interval: window, __range: "5m" });
   }
 
@@ -220,10 +230,19 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   const line = async (run: string, title: string, legend = "") => (await graph(run, exprOf(title, legend)))[""];
 
   /** A rate over a window that holds the whole run, multiplied by that window, is the total plus what Prometheus extrapolates. */
-  async function assertTotal(run: string, title: string, legend: string, expected: number): Promise<void> {
-    assert.ok(expected > 0, title);
-    assertNear(300 * Object.values(await final(run, title, legend))[0], expected, 0.2);
+  async function assertTotal(run: string, counter: string, expected: number): Promise<void> {
+    assert.ok(expected > 0, counter);
+    assert.ok((await choicesOf("protocols", run)).counter.includes(counter), counter);
+    const expr = queryOf(run, exprOf("$counter per second", "").replace("${counter}", counter), "5m");
+    assertNear(300 * (await prometheus.number(expr, Date.now() / 1000 + 5)), expected, 0.2);
   }
+
+  async function medianOf(run: string, trend: string): Promise<number> {
+    assert.ok((await choicesOf("protocols", run)).trend.includes(trend), trend);
+    return prometheus.number(queryOf(run, exprOf("$trend", "p50").replaceAll("${trend}", trend), "5m"));
+  }
+
+  const choicesOf = async (name, run) => (await opened(name, prometheus, runs[run].summary)).queries.choices;
 
   function assertNear(value: number, expected: number, tolerance = 0.05): void {
     assert.ok(Math.abs(value / expected - 1) <= tolerance, `${value} instead of ${expected}`);
@@ -238,20 +257,24 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
       const lines = await graph(run, exprOf("Failed requests by step", ""), "20s");
       assert.deepEqual(Object.keys(lines).sort(), ["broken", "pay"]);
       const [pay, broken] = isLean ? ["", ""] : ["pay ", "broken "];
-      const byStatus = { [`${pay}5xx`]: count("pay"), [`${broken}none`]: count("broken") };
+      const byStatus = { [`${pay}503 5xx`]: count("pay"), [`${broken}none`]: count("broken") };
       assert.deepEqual(await final(run, "Failures by step and status"), byStatus);
       assert.deepEqual(await final(run, "Errors by step and kind"), {
         [isLean ? "protocol" : "protocol broken"]: count("broken"),
       });
       assert.equal(await number(run, "Failed iterations"), count("pay"));
-      assert.deepEqual(
-        [await number(run, "Thresholds (since start)"), await number(run, "Warnings (since start)")],
-        [1, 2],
-      );
+      const thresholds = await (await opened("run-overview", prometheus, runs[run].summary)).rows("Thresholds");
+      assert.deepEqual(thresholds.map(({ result }) => result).sort(), [
+        "crossed",
+        "held",
+        "held",
+        "warning",
+        "warning",
+      ]);
     });
 
     it(`${run}: VUs and the target's resources are shown`, async () => {
-      assert.equal(Math.max(...(await line(run, "VUs", "planned"))), 5);
+      assert.equal(Math.max(...(await line(run, "Load: iterations per second", "planned VUs"))), 5);
       assert.ok(Math.max(...(await line(run, "VUs", "active"))) >= 5);
       const cpu = (await line(run, "Target CPU")).sort((a, b) => a - b);
       assertNear(cpu[cpu.length >> 1], 0.5, 0.3);
@@ -261,10 +284,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
 
     it(`${run}: messages, their latency and their loss are those that the broker saw`, async () => {
       const { delivery, metrics } = runs[run].summary;
-      assert.equal(
-        (await final(run, "Operations", "operations"))["PUBLISH mqtt"],
-        published("open") + published("lost"),
-      );
+      assert.equal((await final(run, "Operations", "count")).PUBLISH, published("open") + published("lost"));
       for (const result of ["received", "missing", "duplicated", "unobserved"]) {
         const expected = { open: delivery.open[result], lost: delivery.lost[result] };
         assert.deepEqual(await final(run, "Delivery by subscription (since start)", result), expected, result);
@@ -275,18 +295,18 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
         (await absent("missing")) + (await absent("unobserved")) + delivery.open.received,
         published("open") + published("lost"),
       );
-      await assertTotal(run, "Messages published and received", "received", delivery.open.received);
+      await assertTotal(run, "messages_received", delivery.open.received);
       const { min, max } = metrics.message_e2e_latency;
-      const median = await number(run, "End-to-end latency", "p50");
+      const median = await medianOf(run, "message_e2e_latency");
       assert.ok(median >= 0.9 * min && median <= 1.1 * max, `${median} ms`);
     });
 
     it(`${run}: WebSocket messages and server-sent events are those of the servers`, async () => {
       const { ws, events, summary } = runs[run];
-      await assertTotal(run, "WebSocket messages", "sent", ws.messages().length);
-      await assertTotal(run, "WebSocket sessions", "", ws.sessions.length);
-      await assertTotal(run, "Events", "", events.counts.events);
-      const firstMs = await number(run, "Time to first event", "p50");
+      await assertTotal(run, "ws_msgs_sent", ws.messages().length);
+      await assertTotal(run, "ws_sessions", ws.sessions.length);
+      await assertTotal(run, "sse_events", events.counts.events);
+      const firstMs = await medianOf(run, "sse_time_to_first_event");
       assert.ok(firstMs >= 90 && firstMs <= 1.1 * summary.metrics.sse_time_to_first_event.max, `${firstMs} ms`);
     });
   }
@@ -302,16 +322,10 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   it("the variables offer a script's custom metrics, and the panels show their values", async () => {
-    const variables = DASHBOARDS["run-overview"]!().templating.list.filter(({ regex }) => regex);
+    const choices = await choicesOf("run-overview", "script");
     for (const [type, name] of Object.entries({ counter: "orders", gauge: "depth", rate: "hits", trend: "profit" })) {
-      const { query, regex } = variables.find((one) => one.name === type);
-      const [, selector, label] = /^label_values\((.+), (\w+)\)$/.exec(queryOf("script", query.query));
-      const url = `${prometheus.url}/api/v1/label/${label}/values?${new URLSearchParams({ "match[]": selector })}`;
-      const choices = (await (await fetch(url)).json()).data.map(
-        (text) => new RegExp(regex.slice(1, -1)).exec(text)[1],
-      );
       assert.deepEqual(
-        choices.filter((one) => !/^(grpc|sse|llm)_/.test(one)),
+        choices[type].filter((one) => !/^(grpc|sse|llm)_/.test(one)),
         [name],
       );
     }
@@ -323,16 +337,23 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   it("gRPC streams and their messages are those that the server saw", async () => {
-    await assertTotal("script", "gRPC streams", "", streams);
-    await assertTotal("script", "gRPC stream messages", "received", 2 * streams);
+    await assertTotal("script", "grpc_streams", streams);
+    await assertTotal("script", "grpc_streams_msgs_received", 2 * streams);
+  });
+
+  it("a run has rows only for its own protocols, and a gRPC call has its name", async () => {
+    assert.deepEqual((await choicesOf("protocols", "script")).protocol, ["grpc", "sse"]);
+    const [{ metric }] = await prometheus.query(`loadswarm_operations_total{protocol="grpc"}`);
+    assert.match(metric.method, /Echo\/Chat$/);
   });
 
   it("tokens are those that the server has sent", async () => {
-    await assertTotal("script", "Tokens per second", "output", 3 * received.filter((url) => url === "/model").length);
+    await assertTotal("script", "llm_output_tokens", 3 * received.filter((url) => url === "/model").length);
   });
 
   it("every query that needs more than a plain HTTP plan has a value in one of the runs", async () => {
     for (const { panel, expr } of dashboards.flatMap(queriesOf).filter((one) => OF_FEATURES.test(one.expr))) {
+      if (expr.includes(`outcome="fail"`) && !expr.includes(" or 0 ")) continue;
       const lines = await Promise.all(["full", "script"].map((run) => graph(run, expr)));
       assert.ok(lines.flatMap(Object.values).flat().some(Number.isFinite), `${panel}: nothing for ${expr}`);
     }
@@ -340,7 +361,6 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
 
   it("every agent has a quorum", async () => {
     // An agent that has just stalled is briefly without one.
-    await until("none lacks it", async () => (await number("full", "Without quorum (latest)")) === 0);
     await until("all have it", async () => (await number("full", "Quorum by zone", "with quorum")) === 3);
   });
 });

@@ -20,7 +20,7 @@ it("counts and durations are added up over names and tags, and the worst thread 
     totals.map(({ meter, labels, value, tags }) => [meter.name, ...labels, tags ?? value]),
     [
       ["loadswarm_run_start_time_seconds", "r-1", START / 1000],
-      ["loadswarm_agent_requests_total", "r-1", "2xx", "ok", "200", 7],
+      ["loadswarm_agent_requests_total", "r-1", "2xx", "ok", "", 7],
       ["loadswarm_agent_request_duration_seconds", "r-1", sketchOf([1, 2])],
       ["loadswarm_agent_load_thread_utilization_ratio", "r-1", 0.75],
     ],
