@@ -70,7 +70,8 @@ export class Reports {
    * `result` has the verdict followed by its tone.
    */
   get described(): string {
-    const unknown = `${this.listed} < ${ENDED_REVISION} unless on(${KEY}) ${this.live}`;
+    // VictoriaMetrics keeps the labels of series that a comparison has emptied, until an aggregation drops them.
+    const unknown = `topk by(${KEY}) (1, ${this.listed} < ${ENDED_REVISION} unless on(${KEY}) ${this.live})`;
     const lastSeen = withMatch(unknown, "state", "last seen: $1", "state", "(.*)");
     const explained = withMatch(lastSeen, "headline", "no agent has reported the run since", "", "");
     return withJoined(`${explained} or on(${KEY}) ${this.listed}`, "result", " ", "verdict", "tone");

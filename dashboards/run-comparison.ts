@@ -61,17 +61,17 @@ const GRID: readonly Variable[] = [
   hiddenNumber("until", "vector(${run_began} + ${seconds})", 1),
   hiddenNumber("shift", "vector(${run_began} - ${base_began})", 0),
   hiddenNumber(
-    "step",
+    "grid",
     `ceil(clamp_min(max(${pushSeconds.join(" or ")}) or vector(5), \${seconds} / ${MAX_POINTS}))`,
     5,
   ),
-  hiddenNumber("window", "vector(4 * ${step})", 20),
+  hiddenNumber("window", "vector(4 * ${grid})", 20),
 ];
 
 /** The offset has a millisecond more, because Prometheus 2 refuses an offset of 0. */
 const rate = (side: Side, name: string, more = ""): string =>
   `sum(rate(${name}{${RUN_IDS[side]}${more}}[\${window}s]${side === "base" ? " offset ${shift}s1ms" : ""}))`;
-const overGrid = (expr: string): string => `(${expr})[\${seconds}s:\${step}s] @ \${until}`;
+const overGrid = (expr: string): string => `(${expr})[\${seconds}s:\${grid}s] @ \${until}`;
 
 const overlay = (id: number, title: string, description: string, unit: string, of: (side: Side) => string) =>
   overElapsedTime(
@@ -94,7 +94,7 @@ function count(side: Side, more = ""): string {
 function p95(side: Side): string {
   const gauge = `loadswarm_swarm_request_duration_seconds{${RUN_IDS[side]},quantile="0.95"}`;
   const last = `max by(request) (last_over_time(${gauge}[1m]))`;
-  const ofSummary = `last_over_time(${last}${whole(side).replace("]", ":${step}s]")})`;
+  const ofSummary = `last_over_time(${last}${whole(side).replace("]", ":${grid}s]")})`;
   const durations = `\${${side}_named}_request_duration_seconds{${RUN_IDS[side]},request!=""}${whole(side)}`;
   return `(${ofSummary} or histogram_quantile(0.95, sum by(request) (rate(${durations}))))`;
 }
