@@ -39,6 +39,7 @@ const WARNED: readonly (readonly [string, RegExp, ParseOptions?])[] = [
   [thresholds("http_reqs", { threshold: "count>0", delayAbortEval: "1s" }), /abortOnFail is not true/],
   [thresholds("http_reqs", { threshold: "count>0", abortOnFail: true, delayAbortEval: "1m" }), /scenarios end before/],
   [plan({}, TWO), /^target\[1\]: gets no load/],
+  [plan({ flow: [{ ws: "/a", send: "x" }] }, { target: ["ws://a.test", "ws://b.test"] }), /^target\[1\]: gets no/],
   [plan({}, { data: { d: { fields: ["id"], rows: [[1]] } } }), /^data\.d: has no effect/],
   [plan({}, { protos: "a.proto" }), /^protos: has no effect/],
   [plan({ flow: [{ send: "x" }], http: { cookies: true } }, { target: "tcp://127.0.0.1:1" }), /http: has no effect/],
@@ -64,6 +65,12 @@ test("plans that mean what they say get no warning", () => {
     flow({ head: "/", capture: { a: { header: "etag" } } }, { get: "/", expect: { status: [200, 204], body: "x" } }),
     plan({ flow: [{ get: "/" }, { get: "http://127.0.0.1:2/{{ vu }}" }] }, TWO),
     plan({ http: { redirects: 1 } }, TWO),
+    ...[
+      ["ws://127.0.0.1:2", "/chat?a=1"],
+      ["ws://a.test", "/chat"],
+      ["wss://a.test:443", "wss://a.test/{{ vu }}"],
+      ["ws://a.test", "ws://{{ vu }}.test/chat"],
+    ].map(([origin, ws]) => plan({ flow: [{ get: "/" }, { ws, send: "x" }] }, { target: ["http://b.test", origin] })),
     plan({ flow: [{ get: "/{{id}}" }] }, { data: { d: { fields: ["id", "other"], rows: [[1, 2]] } } }),
   ])
     assert.deepEqual(warningsOf(text), [], text);

@@ -65,17 +65,18 @@ function* unknownCharsets(requests: readonly PlannedRequest[]): Generator<Proble
 function* unusedTargets(written: unknown, { targets }: Plan, requests: readonly PlannedRequest[]): Generator<Problem> {
   if (!Array.isArray(written)) return;
   const urls = requests.map(({ step }) => step.url);
-  // A redirect, or a variable in the origin of a URL, can lead to any HTTP target.
+  // A redirect, or a variable in the origin of a URL, can lead to any HTTP or WebSocket target.
   const isOpen =
     requests.some(
       ({ scenario, step }) => ((step.protocol === "http" ? step.redirects : 0) ?? scenario.http?.redirects ?? 0) > 0,
     ) || urls.some((url) => /^(?:\w+:\/\/)?[^/?]*\{\{/.test(url));
+  // The URL of a WebSocket has a path and leaves out a default port, unlike its target.
   const originOf = (url: string): string | undefined =>
-    url.startsWith("/") ? targets.find(isHttpTarget) : /^https?:/i.test(url) ? URL.parse(url)?.origin : url;
+    url.startsWith("/") ? targets.find(isHttpTarget) : /^(?:http|ws)s?:/i.test(url) ? URL.parse(url)?.origin : url;
   const used = new Set(urls.map(originOf));
   for (const [i, target] of written.entries()) {
     const { origin } = valid(readTarget(target));
-    if (used.has(origin) || (isOpen && isHttpTarget(origin))) continue;
+    if (used.has(originOf(origin)) || (isOpen && /^(?:http|ws)s?:/.test(origin))) continue;
     const message = "gets no load, because no step names it; the other steps go to the first target that fits them";
     yield { path: ["target", i], message };
   }
