@@ -13,6 +13,7 @@ type Written = Record<string, unknown>;
 export function overrideThresholds(document: Written, values: SourceValues): string | null {
   const { threshold = [], "abort-window": windowMs } = values;
   overrideQueries(document, values);
+  overrideQueryAccess(document, values);
   for (const entry of threshold) addThreshold(document, entry);
   return typeof windowMs === "number" ? overrideAbortWindow(document, windowMs) : null;
 }
@@ -34,6 +35,24 @@ function overrideQueries(document: Written, { prometheus = null, query = [] }: S
   if ((prometheus ?? written["prometheus"]) === undefined)
     throw new FlagError("--query", "--query needs --prometheus", hint);
   document["observe"] = { ...written, ...(prometheus !== null && { prometheus }), queries };
+}
+
+/** A header replaces one of the same name in the plan. */
+function overrideQueryAccess(document: Written, values: SourceValues): void {
+  const { "prometheus-auth": auth = null, "prometheus-header": entries = [] } = values;
+  if (auth === null && entries.length === 0) return;
+  const written = mapOrEmpty(document["observe"]);
+  const flag = auth === null ? "--prometheus-header" : "--prometheus-auth";
+  if (written["prometheus"] === undefined) throw new FlagError(flag, `${flag} needs --prometheus and --query`, "");
+  const given = entries.map((entry): [string, string] => {
+    const [, name, value] = /^([^=:\s]+)=(.*)$/s.exec(entry) ?? [];
+    if (name !== undefined) return [name, value!];
+    // The error does not repeat the entry, which may hold a credential.
+    throw new FlagError("--prometheus-header", "--prometheus-header is not NAME=VALUE", "Write X-Scope-OrgID=shop.");
+  });
+  const all = [...Object.entries(mapOrEmpty(written["headers"])), ...given];
+  const headers = Object.fromEntries(all.map(([name, value]) => [name.toLowerCase(), value]));
+  document["observe"] = { ...written, ...(auth !== null && { auth }), ...(all.length > 0 && { headers }) };
 }
 
 /** The options of a plan's threshold may follow the expression, as in `rate<0.05,abortOnFail,delayAbortEval=10s`. */

@@ -6,6 +6,7 @@ import { RequestError } from "../metrics/errors/outcome.ts";
 import { AUTHORITIES } from "../plan/own-files.ts";
 import { k6OptionsOf } from "../plan/script-settings.ts";
 import { identityTemplates } from "../plan/syntax/identity.ts";
+import { SECRET_REFERENCE } from "../plan/syntax/secrets.ts";
 import type { Plan, ProxiedScheme, Proxies } from "../plan/types.ts";
 import type { ConnectionOptions, ConnectionRules } from "./connection-rules.ts";
 import { addressOf, mapped } from "./hosts.ts";
@@ -14,7 +15,6 @@ import { untrusted } from "./system-trust.ts";
 import { tlsOfferOf } from "./tls-offer.ts";
 
 const require = createRequire(import.meta.url);
-const SECRET = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
 const CONNECTION_OPTIONS = ["blacklistIPs", "blockHostnames", "dns", "localIPs", "tlsVersion", "tlsCipherSuites"];
 
 export interface Network {
@@ -132,7 +132,9 @@ export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pi
     const addresses = [addressOf(new URL(target)), proxyAddressFor({ proxies }, new URL(target))];
     return addresses.flatMap((address) => (address === null ? [] : [mapped(hosts, address).host]));
   });
-  return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
+  return proxy === undefined
+    ? dialled
+    : [...dialled, addressOf(new URL(proxy.replace(SECRET_REFERENCE, "secret"))).host];
 }
 
 /** A script's clients each have their own `Network`. As in k6, they share one round-robin over the source addresses. */
@@ -152,7 +154,7 @@ export function pemOf(name: string, value: string | undefined, inputs: Inputs): 
 }
 
 function withSecrets(text: string, place: string, { secrets }: Inputs, escape: (secret: string) => string): string {
-  return text.replace(SECRET, (_, name: string) => {
+  return text.replace(SECRET_REFERENCE, (_, name: string) => {
     if (!Object.hasOwn(secrets, name)) throw new Error(`${place} needs the secret ${name}, which this agent lacks`);
     return escape(secrets[name]!);
   });

@@ -105,11 +105,17 @@ export interface Plan extends Traits {
   };
 }
 
+export type Cloud = "sigv4" | "azure";
+
 export interface Prometheus {
   /** The base URL of the server, without credentials. */
   readonly url: string;
   /** `USER:PASSWORD`, or a bearer token if it has no colon. The password or token is a reference to a secret. */
   readonly login?: string;
+  /** The agent authorizes the queries with its identity in this cloud. */
+  readonly auth?: Cloud;
+  /** The names are in lower case, and the values may refer to secrets. */
+  readonly headers?: Readonly<Record<string, string>>;
   /** Maps a name to its PromQL. The results are the gauge `target_NAME`. */
   readonly queries: Readonly<Record<string, string>>;
 }

@@ -27,7 +27,25 @@ it("a query is a gauge with the aggregations of a trend", async () => {
   assert.deepEqual([secretNames(plan), plan.thresholds[0].isQueried], [["pw"], true]);
 });
 
+const QUERY = { prometheus: URL, query: ["a=1"] };
+
+it("queries take an identity, and headers whose secrets the plan then needs", async () => {
+  const headers = ["X-Scope-OrgID=007", "X-Key={{ secret.key }}"];
+  const { plan } = await load(URL, { ...QUERY, "prometheus-auth": "azure", "prometheus-header": headers });
+  const { auth, headers: sent } = plan.observe.prometheus;
+  assert.deepEqual([auth, sent], ["azure", { "x-scope-orgid": "007", "x-key": "{{ secret.key }}" }]);
+  assert.deepEqual(secretNames(plan), ["key"]);
+});
+
 for (const [options, message] of [
+  [{ "prometheus-auth": "azure" }, /^--prometheus-auth needs --prometheus/],
+  [{ ...QUERY, "prometheus-auth": "google" }, /^--prometheus-auth: .*sigv4.*azure/],
+  [{ ...QUERY, "prometheus-header": ["X-Key: hunter2"] }, /^--prometheus-header is not NAME=VALUE(?!.*hunter2)/],
+  [{ ...QUERY, "prometheus-header": ["Host=a.test"] }, /^--prometheus-header host: comes from the URL/],
+  [{ ...QUERY, "prometheus-header": ["X-Vu={{ vu }}"] }, /^--prometheus-header x-vu: may use only/],
+  [{ ...QUERY, "prometheus-header": ["X-A=a\nb"] }, /^--prometheus-header x-a: must be on one line/],
+  [{ ...QUERY, "prometheus-auth": "azure", "prometheus-header": ["Authorization=a"] }, /must have only one of auth/],
+  [{ ...QUERY, "prometheus-auth": "azure", prometheus: "http://{{ secret.a }}@a.test" }, /must have only one of auth/],
   [{ threshold: ["p(95)<1"] }, /^--threshold p\(95\)<1 is not METRIC=EXPRESSION/],
   [{ threshold: ["http_req_durtion=avg<1"] }, /^--threshold http_req_durtion: must be one of .*http_req_duration/],
   [{ threshold: ["http_reqs=avg<1"] }, /^--threshold http_reqs: http_reqs is a counter/],

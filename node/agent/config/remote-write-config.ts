@@ -11,6 +11,8 @@ import { TREND_STATS_HINT, trendStatsOf } from "../../metrics/samples/trend-stat
 import { awsIdentity } from "../../outputs/remote-write/aws-identity.ts";
 import { azureIdentity } from "../../outputs/remote-write/azure-identity.ts";
 import {
+  type CloudIdentity,
+  type IdentityUse,
   K6_SIGV4_VARIABLES,
   OWN_HEADERS,
   type ReceiverSettings,
@@ -18,6 +20,7 @@ import {
 import { QUEUE } from "../../outputs/remote-write/send-queue.ts";
 import type { HistogramMode } from "../../outputs/remote-write/series-table.ts";
 import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
+import { CLOUDS } from "../../plan/syntax/observe.ts";
 import { checkPushInterval, checkPushUrl } from "./push-target.ts";
 
 /** These are the remote write settings as the user gave them. Null and empty values mean "not set". */
@@ -74,7 +77,9 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
   const trendStats = trendStatsOf(list);
   if (trendStats === null)
     throw invalidConfig(`${JSON.stringify(list)} is not a list of trend statistics`, TREND_STATS_HINT);
+  const auth = authOf(config);
   return {
+    ...(auth && { auth }),
     names: oneOf(names, ["loadswarm", "k6", "both"], "--remote-write-names"),
     trendStats,
     receiver: {
@@ -82,7 +87,7 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
       proxy: proxyFor(url, env),
       headers: headersOf(config.headers),
       authorization: authorizationOf(config),
-      ...identityOf(config, url, env),
+      ...(auth && { identity: cloudIdentity(auth, "push", url, env) }),
       ...certificatesOf(config),
       insecure: config.insecure,
     },
@@ -123,21 +128,27 @@ function headersOf(entries: readonly string[]): Record<string, string> {
   return headers;
 }
 
-function identityOf(
-  { auth, role = null, user, tokenFile }: RemoteWriteConfig,
-  url: URL,
-  env: NodeJS.ProcessEnv,
-): Pick<ReceiverSettings, "identity"> {
+function authOf({ auth, role = null, user, tokenFile }: RemoteWriteConfig): CheckedRemoteWrite["auth"] {
   if (role && (auth !== "sigv4" || !/^arn:[\w-]+:iam::\d+:role\/\S+$/.test(role)))
     throw invalidConfig(
       "--remote-write-role needs --remote-write-auth sigv4 and the ARN of a role",
       "write arn:aws:iam::ACCOUNT:role/NAME",
     );
-  if (!auth) return {};
-  const cloud = oneOf(auth, ["sigv4", "azure"], "--remote-write-auth");
+  if (!auth) return undefined;
+  const cloud = oneOf(auth, CLOUDS, "--remote-write-auth");
   if (user !== null || tokenFile !== null)
     throw invalidConfig("--remote-write-auth cannot be used with a user or a token file", "give only one of them");
-  return { identity: cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env), role) : azureIdentity(env) };
+  return { cloud, role };
+}
+
+/** Throws CONFIG_INVALID if the environment lacks what the cloud needs. */
+export function cloudIdentity(
+  { cloud, role }: NonNullable<CheckedRemoteWrite["auth"]>,
+  use: IdentityUse,
+  url: URL,
+  env: NodeJS.ProcessEnv,
+): CloudIdentity {
+  return cloud === "sigv4" ? awsIdentity(url, awsVariablesOf(env), role, use) : azureIdentity(env, use);
 }
 
 function awsVariablesOf(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {

@@ -4,13 +4,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Observation } from "../../core/events.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import type { TargetGuard } from "../../net/guard.ts";
-import type { Network } from "../../net/network.ts";
+import { TargetGuard } from "../../net/guard.ts";
 import type { Plan, Prometheus } from "../../plan/types.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
 import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from "./process-metrics.ts";
 import { Querier } from "./querier.ts";
-import { ask } from "./queries.ts";
+import { PrometheusClient } from "./queries.ts";
+import type { Access } from "./query-access.ts";
 import { type Page, requestOf, scrape } from "./scrape.ts";
 
 /** An agent checks at this interval whether it has been chosen to scrape the target. */
@@ -18,11 +18,7 @@ const POLL_MS = 250;
 /** CPU use is the difference of two scrapes, so the second scrape comes within this time even if the interval is long. */
 const SECOND_SCRAPE_MS = 1000;
 
-export interface ObserverOptions {
-  readonly guard: TargetGuard;
-  /** The run's settings for TLS, the proxy and hosts apply to the scrapes too. */
-  readonly network: Network | undefined;
-  readonly secrets: Readonly<Record<string, string>>;
+export interface ObserverOptions extends Access {
   /** The observation ends for good when this signal is aborted. */
   readonly signal: AbortSignal;
   isObserver(): boolean;
@@ -44,7 +40,8 @@ export async function observe(
   options: ObserverOptions,
 ): Promise<void> {
   const { guard, signal } = options;
-  const driver = new HttpDriver(guard);
+  const driver = new HttpDriver(new TargetGuard(guard));
+  const client = prometheus && new PrometheusClient(prometheus, options);
   const inEachTurn = async (isObserver: () => boolean, work: () => Promise<void>): Promise<void> => {
     while (!signal.aborted) {
       if (isObserver()) await work();
@@ -59,13 +56,13 @@ export async function observe(
     await Promise.all([
       url !== undefined &&
         inEachTurn(isScraping, () => keepScraping(url, intervalMs, driver, { ...options, isObserver: isScraping })),
-      prometheus !== undefined &&
-        inEachTurn(options.isObserver, () => keepQuerying(prometheus, intervalMs, driver, options)),
+      client && inEachTurn(options.isObserver, () => keepQuerying(prometheus.queries, intervalMs, client, options)),
     ]);
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {
     driver.close();
+    client?.close();
   }
 }
 
@@ -103,12 +100,12 @@ function valuesOf(now: Scraped | string, last: Scraped | null): Omit<Observation
 }
 
 async function keepQuerying(
-  prometheus: Prometheus,
+  queries: Prometheus["queries"],
   intervalMs: number,
-  driver: HttpDriver,
+  client: PrometheusClient,
   options: ObserverOptions,
 ): Promise<void> {
-  const { network, secrets, signal, nowMs } = options;
+  const { signal, nowMs } = options;
   const startAtMs = options.startAtMs();
   const summary = nowMs() - startAtMs < 2 * POLL_MS ? null : await options.summary();
   // An earlier observer has made the last query.
@@ -117,11 +114,11 @@ async function keepQuerying(
   const doneSeconds = summary?.observed?.queriedSeconds;
   const querier = new Querier({
     ...options,
-    queries: prometheus.queries,
+    queries,
     intervalMs,
     startAtMs,
     sleep: (ms) => sleep(ms, undefined, { signal }),
-    ask: (queries, atMs) => ask({ ...prometheus, queries }, atMs, { driver, network, secrets }, signal),
+    ask: (some, atMs) => client.ask(some, atMs, signal),
   });
   await querier.run(doneSeconds === undefined ? 0 : Math.round((1000 * doneSeconds) / intervalMs) + 1);
 }

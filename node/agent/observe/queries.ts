@@ -1,14 +1,17 @@
 // Asks a Prometheus server for the values of a plan's queries, each of which must give a single number.
 
 import { setMaxListeners } from "node:events";
+import { LoadswarmError } from "../../common/errors.ts";
 import { orElse } from "../../common/or-else.ts";
-import type { Network } from "../../net/network.ts";
+import { TargetGuard } from "../../net/guard.ts";
 import { maskOf } from "../../plan/credentials/mask.ts";
+import { maskShapes } from "../../plan/credentials/shapes.ts";
 import { mapOrEmpty } from "../../plan/syntax/is-map.ts";
 import { MAX_QUERIES } from "../../plan/syntax/observe.ts";
 import type { Prometheus } from "../../plan/types.ts";
 import type { Exchange } from "../../protocols/contract/driver.ts";
-import type { HttpDriver } from "../../protocols/http/driver.ts";
+import { HttpDriver } from "../../protocols/http/driver.ts";
+import { type Access, type Credentials, credentialsOf, type Route, routeOf } from "./query-access.ts";
 import { requestOf, send } from "./scrape.ts";
 
 /** A proxy may answer with a whole page, of which this much is shown. */
@@ -16,42 +19,66 @@ const MAX_SHOWN_CHARS = 300;
 
 export const NO_SERIES = "gives no series";
 
-/** What this agent needs to reach the server. */
-export interface Access {
-  readonly driver: HttpDriver;
-  /** The run's settings for TLS, the proxy and hosts apply to the queries too. */
-  readonly network: Network | undefined;
-  readonly secrets: Readonly<Record<string, string>>;
-}
-
 /** A query's name with its value, which may be NaN or infinite, or with the reason why it has none. */
 export type Answer = readonly [name: string, value: number | string];
 
-/** Evaluates all queries for the time `atMs`. It rejects only if `signal` is aborted. */
-export function ask(
-  { url, login = "", queries }: Prometheus,
-  atMs: number,
-  { driver, network, secrets }: Access,
-  signal: AbortSignal,
-): Promise<Answer[]> {
-  const [, user, name = ""] = /^(?:([^:]+):)?\{\{\s*secret\.([\w.-]+)/.exec(login) ?? [];
-  const secret = Object.hasOwn(secrets, name) ? secrets[name]! : "";
-  const token = user === undefined && secret !== "" ? secret : null;
-  // A proxy's error may repeat the header that it has refused.
-  const mask = maskOf([secret, user === undefined ? "" : Buffer.from(`${user}:${secret}`).toString("base64")]);
-  setMaxListeners(3 * MAX_QUERIES, signal);
-  const answers = Object.entries(queries).map(async ([queryName, query]): Promise<Answer> => {
+export class PrometheusClient {
+  readonly #prometheus: Prometheus;
+  readonly #access: Access;
+  /** This is made with the first query, so that an agent which may not ask gives the reason as its answer. */
+  #route: (Route & { readonly driver: HttpDriver }) | null = null;
+
+  constructor(prometheus: Prometheus, access: Access) {
+    this.#prometheus = prometheus;
+    this.#access = access;
+  }
+
+  /** Evaluates the queries for the time `atMs`. It rejects only if `signal` is aborted. */
+  ask(queries: Prometheus["queries"], atMs: number, signal: AbortSignal): Promise<Answer[]> {
+    setMaxListeners(3 * MAX_QUERIES, signal);
+    const credentials = credentialsOf(this.#prometheus, this.#access);
+    const answers = Object.entries(queries).map(async ([name, query]): Promise<Answer> => {
+      try {
+        return [name, await this.#askOne(query, atMs, await credentials, signal)];
+      } catch (error) {
+        signal.throwIfAborted();
+        const hint = error instanceof LoadswarmError && error.hint ? `; ${error.hint}` : "";
+        // A token service may repeat the token of the service account.
+        return [name, `could not be sent: ${maskShapes((error as Error).message)}${hint}`];
+      }
+    });
+    return Promise.all(answers);
+  }
+
+  close(): void {
+    this.#route?.driver.close();
+  }
+
+  async #askOne(query: string, atMs: number, given: Credentials, signal: AbortSignal): Promise<number | string> {
+    signal.throwIfAborted();
+    const { driver, network, identity } = (this.#route ??= this.#open());
     // Without `nocache`, VictoriaMetrics answers for 30 s ago. Other stores ignore it.
     const fields = new URLSearchParams({ query, time: (atMs / 1000).toFixed(3), nocache: "1" });
-    const address = new URL(`${url}/api/v1/query?${fields}`);
-    if (user !== undefined) {
-      address.username = encodeURIComponent(user);
-      address.password = encodeURIComponent(secret);
-    }
-    const value = await send(driver, requestOf(address, network, token, "application/json"), signal, valueOf);
-    return [queryName, typeof value === "number" ? value : mask(value).replace(/\s+/g, " ").slice(0, MAX_SHOWN_CHARS)];
-  });
-  return Promise.all(answers);
+    // Servers differ in whether a plus is a space when they check a signature.
+    const url = new URL(`${this.#prometheus.url}/api/v1/query?${String(fields).replaceAll("+", "%20")}`);
+    // The driver writes the host itself.
+    const { host: _host, ...ofIdentity } = (await identity?.headers(null, url)) ?? {};
+    signal.throwIfAborted();
+    const request = requestOf(url, network, { accept: "application/json", ...given.headers, ...ofIdentity });
+    const [status, value] = await send(driver, request, signal, (one) => [one.status, valueOf(one)] as const);
+    if (typeof value === "number") return value;
+    // An error may repeat the headers that were refused.
+    const mask = maskOf([...given.secrets, ...Object.values(ofIdentity).map((one) => one.replace(/^Bearer /, ""))]);
+    const reason = mask(value).replace(/\s+/g, " ").slice(0, MAX_SHOWN_CHARS);
+    if (identity === null || (status !== 401 && status !== 403)) return reason;
+    identity.forget();
+    return `${reason}; ${identity.remedy}`;
+  }
+
+  #open(): Route & { readonly driver: HttpDriver } {
+    const route = routeOf(this.#prometheus, this.#access);
+    return { ...route, driver: new HttpDriver(new TargetGuard(route.guard)) };
+  }
 }
 
 function valueOf(exchange: Exchange): number | string {

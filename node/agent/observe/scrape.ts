@@ -20,12 +20,11 @@ export interface Page {
 export function requestOf(
   { origin, pathname, search, username, password }: URL,
   network: Network | undefined,
-  token: string | null = null,
-  accept = "text/plain",
+  given: Readonly<Record<string, string>> = {},
 ): PreparedRequest {
   const credentials = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString("base64");
-  const authorization = username + password === "" ? token && `Bearer ${token}` : `Basic ${credentials}`;
-  const headers = ["accept", accept, ...(authorization === null ? [] : ["authorization", authorization])];
+  const login = username + password === "" ? {} : { authorization: `Basic ${credentials}` };
+  const headers = Object.entries({ accept: "text/plain", ...given, ...login }).flat();
   // Many endpoints redirect /metrics to /metrics/.
   const http = { redirects: { max: 3, origins: new Set([origin]) } };
   const path = pathname + search;

@@ -10,7 +10,6 @@ import type { Summary } from "../../core/summary-type.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
-import { TargetGuard } from "../../net/guard.ts";
 import { networkOf } from "../../net/network.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
@@ -18,6 +17,7 @@ import type { BlobRef, Plan, Prometheus } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
+import type { Access } from "../observe/query-access.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork, type RunWorkOptions } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
@@ -41,6 +41,7 @@ export class RunSupport {
   readonly work: RunWork;
   readonly scripts: ScriptPolicy;
   readonly #files: SwarmFiles;
+  readonly #secrets: SecretsDirectory;
   readonly #options: SupportOptions;
   /** One abort controller for each run whose target is being observed. Aborting it stops the scraping. */
   readonly #observed = new Map<string, AbortController>();
@@ -48,6 +49,7 @@ export class RunSupport {
   constructor(options: SupportOptions) {
     const { config, shell, engine, network, log } = options;
     this.#options = options;
+    this.#secrets = new SecretsDirectory(config.secretsDir, config.ownKeyFiles);
     this.store = new BlobStore(config.maxFilesBytes);
     this.#files = new SwarmFiles(this.store, network.blobs, () => this.#keepers());
     this.scripts = new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member));
@@ -66,7 +68,7 @@ export class RunSupport {
       files: this.#files,
       engine,
       scripts: this.scripts,
-      secrets: new SecretsDirectory(config.secretsDir, config.ownKeyFiles),
+      secrets: this.#secrets,
       zone: config.zone,
       log,
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
@@ -108,17 +110,13 @@ export class RunSupport {
 
   /** Tries a plan's queries once, and returns an error for each that gives no single value. The plan's files must be here. */
   async queryFaults(plan: Plan, prometheus: Prometheus): Promise<PlanDiagnostic[]> {
-    const { config, nowMs } = this.#options;
-    const secrets = await new SecretsDirectory(config.secretsDir, config.ownKeyFiles).read(secretNames(plan));
-    const network = networkOf(plan, { files: this.store.inMemory(plan.files ?? {}), secrets });
-    const [{ HttpDriver }, { ask, NO_SERIES }] = await Promise.all([
-      import("../../protocols/http/driver.ts"),
-      import("../observe/queries.ts"),
-    ]);
-    const driver = new HttpDriver(new TargetGuard(config.guard));
-    const asked = ask(prometheus, nowMs(), { driver, network, secrets }, new AbortController().signal);
+    const secrets = await this.#secrets.read(secretNames(plan));
+    const access = this.#accessOf(plan, { files: this.store.inMemory(plan.files ?? {}), secrets });
+    const { PrometheusClient, NO_SERIES } = await import("../observe/queries.ts");
+    const client = new PrometheusClient(prometheus, access);
+    const asked = client.ask(prometheus.queries, this.#options.nowMs(), new AbortController().signal);
     // A value of NaN is accepted, because a ratio of two rates has it until the load begins.
-    return (await asked.finally(() => driver.close())).flatMap(([name, value]) => {
+    return (await asked.finally(() => client.close())).flatMap(([name, value]) => {
       if (typeof value !== "string") return [];
       const advice =
         value === NO_SERIES ? '; check its names, or add "or vector(0)" to a count that appears later' : "";
@@ -129,10 +127,9 @@ export class RunSupport {
   /** Observes a run's target whenever this agent is the one chosen to do so, until the run needs no more readings. */
   observe(run: string, plan: Plan): void {
     if (plan.observe === undefined || this.#observed.has(run)) return;
-    const { config, shell, log, nowMs } = this.#options;
+    const { shell, log, nowMs } = this.#options;
     const ended = new AbortController();
     this.#observed.set(run, ended);
-    const inputs = this.preparations.inputsOf(run);
     const timeOf = (read: (record: RunRecord) => number): number => {
       const record = shell.machine.runs.get(run);
       return record === undefined ? -Infinity : read(record);
@@ -146,9 +143,7 @@ export class RunSupport {
     // Scrapes and queries take turns, and an error of either is logged once.
     const lastErrors = new Map<boolean, string | null>();
     observe(plan.observe, {
-      guard: new TargetGuard(config.guard),
-      network: networkOf(plan, inputs),
-      secrets: inputs.secrets,
+      ...this.#accessOf(plan, this.preparations.inputsOf(run)),
       signal: ended.signal,
       isObserver: () => shell.machine.isObserver(run),
       nowMs,
@@ -174,6 +169,12 @@ export class RunSupport {
     this.preparations.close();
     this.#files.close();
     this.store.close();
+  }
+
+  #accessOf(plan: Plan, inputs: Parameters<typeof networkOf>[1]): Access {
+    const { guard, remoteWrite } = this.#options.config;
+    const readSecrets: Access["readSecrets"] = (names) => this.#secrets.read(names);
+    return { guard, network: networkOf(plan, inputs), remoteWrite, env: process.env, readSecrets };
   }
 
   /** Returns the other members that can keep a copy of a file. */

@@ -55,8 +55,9 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
   const guard = new TargetGuard(guardOf(allowed, null));
   const file = options["observe-token-file"] ?? null;
   const token = file === null ? null : tokenOf({ to: urls.map((url) => new URL(url).origin), "token-file": file }, io);
+  const headers = token ? { authorization: `Bearer ${token}` } : {};
   const requests = await Promise.all(
-    urls.map(async (url) => requestOf(new URL(url), await networkFor(url, options), token)),
+    urls.map(async (url) => requestOf(new URL(url), await networkFor(url, options), headers)),
   );
   return () => {
     const ending = new AbortController();

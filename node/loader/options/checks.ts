@@ -38,6 +38,8 @@ const ADDING_FLAGS = new Map([
   ["thresholds", "--threshold"],
   ["observe.queries", "--query"],
   ["observe.prometheus", "--prometheus"],
+  ["observe.auth", "--prometheus-auth"],
+  ["observe.headers", "--prometheus-header"],
 ]);
 
 /** @throws LoadswarmError USAGE if the value of --target cannot be the target of a plan */

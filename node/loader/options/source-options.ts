@@ -133,6 +133,8 @@ export const THRESHOLD = flag(
 
 export const QUERIES = [
   flag("prometheus", "string", "URL", "the Prometheus that an agent asks for the values of --query"),
+  flag("prometheus-auth", "string", "CLOUD", "authorize the queries with the agent's identity: sigv4 or azure"),
+  flag("prometheus-header", "repeated", "NAME=VALUE", "add a header to the queries; may be repeated"),
   flag("query", "repeated", "NAME=PROMQL", "record this single value as the gauge target_NAME; may be repeated"),
 ] as const;
 

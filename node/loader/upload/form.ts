@@ -17,7 +17,7 @@ const MAX_FILES = 2000;
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
   target env tag environment min-agents queue zones trace trace-link trace-sampled-only max-connection-age
   backend-header warm-up renew-every late-limit abort-window rate-per-connection payload-size
-  threshold prometheus query`.split(/\s+/);
+  threshold prometheus prometheus-auth prometheus-header query`.split(/\s+/);
 
 /** Matches a reference to a source map in another folder. It is refused, because esbuild could read any file this way. */
 const DISTANT_SOURCE_MAP = /[#@] sourceMappingURL=(?!data:)\S*?[/\\%:]/;

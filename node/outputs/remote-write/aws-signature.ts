@@ -11,14 +11,21 @@ export interface Keys {
   readonly token?: string | undefined;
 }
 
-/** Returns the headers that sign a POST. `place` is REGION/SERVICE. */
-export function signedHeaders(url: URL, body: Uint8Array, keys: Keys, place: string, at: Date): Record<string, string> {
+/** Returns the headers that sign a POST, or a GET if there is no `body`. `place` is REGION/SERVICE. */
+export function signedHeaders(
+  url: URL,
+  body: Uint8Array | null,
+  keys: Keys,
+  place: string,
+  at: Date,
+): Record<string, string> {
   const [region = "", service = ""] = place.split("/");
   const time = at.toISOString().replace(/[-:]|\.\d+/g, "");
   const headers = { host: url.host, "x-amz-date": time, ...(keys.token ? { "x-amz-security-token": keys.token } : {}) };
   // Load aws4 lazily, because every agent imports this file but few sign requests.
   const { RequestSigner } = require("aws4") as typeof import("aws4");
-  const request = { method: "POST", path: url.pathname + url.search, body: Buffer.from(body), region, service };
+  const content = body === null ? { method: "GET" } : { method: "POST", body: Buffer.from(body) };
+  const request = { ...content, path: url.pathname + url.search, region, service };
   const signer = new RequestSigner(
     // Stop aws4 from adding Content-Type and Content-Length, because the HTTP request sets those itself.
     { ...request, headers, doNotModifyHeaders: true },

@@ -11,14 +11,17 @@ import {
   type TokenService,
   tokenService,
 } from "./cloud-credentials.ts";
-import type { CloudIdentity } from "./receiver-settings.ts";
+import { AUTH_OPTIONS, type CloudIdentity, type IdentityUse } from "./receiver-settings.ts";
 
-const RESOURCE = "https://monitor.azure.com/";
+const GRANTS: Readonly<Record<IdentityUse, { readonly resource: string; readonly role: string }>> = {
+  push: { resource: "https://monitor.azure.com/", role: "Monitoring Metrics Publisher on the data collection rule" },
+  query: { resource: "https://prometheus.monitor.azure.com", role: "Monitoring Data Reader on the workspace" },
+};
 
 /** Throws CONFIG_INVALID if the variables of a workload identity are incomplete. */
-export function azureIdentity(env: NodeJS.ProcessEnv): CloudIdentity {
+export function azureIdentity(env: NodeJS.ProcessEnv, use: IdentityUse = "push"): CloudIdentity {
   const file = env["AZURE_FEDERATED_TOKEN_FILE"];
-  const ask = file ? workloadIdentity(env, file) : managedIdentity(env);
+  const ask = file ? workloadIdentity(env, file, use) : managedIdentity(env, use);
   const tokens = new CachedCredentials(async () => {
     const reply = parsedReply(await ask());
     const lifetimeMs = Number(reply["expires_in"]) * 1000;
@@ -27,15 +30,15 @@ export function azureIdentity(env: NodeJS.ProcessEnv): CloudIdentity {
   return {
     headers: async () => ({ authorization: `Bearer ${await tokens.get()}` }),
     forget: () => tokens.forget(),
-    remedy: "give the identity the role Monitoring Metrics Publisher on the data collection rule",
+    remedy: `give the identity the role ${GRANTS[use].role}`,
   };
 }
 
-function workloadIdentity(env: NodeJS.ProcessEnv, file: string): () => Promise<string> {
+function workloadIdentity(env: NodeJS.ProcessEnv, file: string, use: IdentityUse): () => Promise<string> {
   const { AZURE_CLIENT_ID: client, AZURE_TENANT_ID: tenant } = env;
   if (!client || !tenant) {
     throw invalidConfig(
-      "--remote-write-auth azure needs AZURE_CLIENT_ID and AZURE_TENANT_ID for a workload identity",
+      `${AUTH_OPTIONS[use]} azure needs AZURE_CLIENT_ID and AZURE_TENANT_ID for a workload identity`,
       "annotate the service account with azure.workload.identity/client-id",
     );
   }
@@ -44,7 +47,7 @@ function workloadIdentity(env: NodeJS.ProcessEnv, file: string): () => Promise<s
     const body = new URLSearchParams({
       grant_type: "client_credentials",
       client_id: client,
-      scope: `${RESOURCE}/.default`,
+      scope: `${GRANTS[use].resource}/.default`,
       client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
       client_assertion: await serviceAccountToken(file),
     });
@@ -71,9 +74,9 @@ function authority(env: NodeJS.ProcessEnv, path: string): TokenService {
   return tokenService(address, env, "bind the identity to the cluster, and let the service account use it", tls);
 }
 
-function managedIdentity(env: NodeJS.ProcessEnv): () => Promise<string> {
+function managedIdentity(env: NodeJS.ProcessEnv, use: IdentityUse): () => Promise<string> {
   const host = (env["AZURE_POD_IDENTITY_AUTHORITY_HOST"] || "http://169.254.169.254").replace(/\/$/, "");
-  const query = new URLSearchParams({ "api-version": "2018-02-01", resource: RESOURCE });
+  const query = new URLSearchParams({ "api-version": "2018-02-01", resource: GRANTS[use].resource });
   if (env["AZURE_CLIENT_ID"]) query.set("client_id", env["AZURE_CLIENT_ID"]);
   const remedy = "assign a managed identity to the machine, and name it in AZURE_CLIENT_ID";
   const ask = tokenService(`${host}/metadata/identity/oauth2/token?${query}`, env, remedy);

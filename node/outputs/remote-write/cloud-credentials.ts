@@ -19,13 +19,16 @@ export interface Renewable<T> {
 export class CachedCredentials<T> {
   readonly #obtain: () => Promise<Renewable<T>>;
   #held: Renewable<T> | null = null;
+  /** A run's queries are sent together, and share one request to the token service. */
+  #obtaining: Promise<Renewable<T>> | null = null;
 
   constructor(obtain: () => Promise<Renewable<T>>) {
     this.#obtain = obtain;
   }
 
   async get(): Promise<T> {
-    if (this.#held === null || !(Date.now() < this.#held.renewAtMs)) this.#held = await this.#obtain();
+    if (this.#held !== null && Date.now() < this.#held.renewAtMs) return this.#held.value;
+    this.#held = await (this.#obtaining ??= this.#obtain().finally(() => (this.#obtaining = null)));
     return this.#held.value;
   }
 

@@ -1,12 +1,20 @@
 // Defines the address, credentials and TLS settings of a remote write receiver.
 
-/** A cloud identity (AWS or Azure) that authorizes each push, instead of a fixed credential. */
+/** The clouds grant pushes and queries separately, and different options ask for them. */
+export type IdentityUse = "push" | "query";
+
+export const AUTH_OPTIONS: Readonly<Record<IdentityUse, string>> = {
+  push: "--remote-write-auth",
+  query: "observe.auth",
+};
+
+/** A cloud identity (AWS or Azure) that authorizes each request, instead of a fixed credential. */
 export interface CloudIdentity {
-  /** `url` is where a redirect has led, if the push does not go to the configured one. */
-  headers(body: Uint8Array, url?: URL): Promise<Record<string, string>>;
-  /** Discards the credentials, so that the next push fetches new ones. */
+  /** A GET has no `body`. `url` is needed if the request does not go to the configured one, as after a redirect. */
+  headers(body: Uint8Array | null, url?: URL): Promise<Record<string, string>>;
+  /** Discards the credentials, so that the next request fetches new ones. */
   forget(): void;
-  /** Advice for the user when the receiver refuses the identity. */
+  /** Advice for the user when the server refuses the identity. */
   readonly remedy: string;
 }
 

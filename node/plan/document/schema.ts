@@ -6,14 +6,14 @@ import { isTraceLink, TRACE_LINK_RULE } from "../../common/trace-link.ts";
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
 import { HOSTS, MAX_CONNECTION_AGE, PROXIES, PROXY, TLS } from "../schema/connection.ts";
-import { duration, positiveDuration } from "../schema/expect.ts";
+import { duration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
+import { OBSERVE } from "../schema/observe.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import { readHeaderName } from "../schema/step.ts";
 import { ZONES } from "../schema/zones.ts";
-import { MAX_QUERIES, QUERY_NAME, readPrometheus } from "../syntax/observe.ts";
 import { bad } from "../syntax/read-result.ts";
 import {
   type Schema,
@@ -79,35 +79,6 @@ const THRESHOLD = orMap(
   "An expression, or `{ threshold, abortOnFail, delayAbortEval, window, level }`.",
   EXPRESSION,
   ABORTING,
-);
-
-const OBSERVE = struct(
-  "Where an agent reads the target's own numbers, which become gauges of the run.",
-  {
-    url: optional(
-      leaf(
-        readText(2_000),
-        { type: "string" },
-        "The target's own Prometheus endpoint, which gives `target_cpu` and `target_memory`: a path on the first HTTP " +
-          "target, without its base path, or a whole URL.",
-      ),
-    ),
-    prometheus: optional(leaf(readPrometheus, { type: "string" }, "The URL of the server that answers `queries`.")),
-    queries: optional(
-      dictionary(
-        "Maps NAME to the query for the gauge `target_NAME`.",
-        readMatch(QUERY_NAME, "a letter and up to 63 letters, digits or '_'"),
-        leaf(readText(2_000), { type: "string" }, "PromQL that gives a single value."),
-        { min: 1, max: MAX_QUERIES },
-      ),
-    ),
-    interval: optional(positiveDuration("The time between two scrapes or queries. Default: `1s`.")),
-  },
-  (input) => {
-    const has = (key: string): boolean => Object.hasOwn(input, key);
-    if (has("prometheus") !== has("queries")) return ["must have both prometheus and queries, or neither"];
-    return has("url") || has("queries") ? [] : ["must have url, or prometheus and queries"];
-  },
 );
 
 const TRACE = struct("Gives every HTTP and gRPC request a W3C `traceparent`, and lists the slowest sampled requests.", {

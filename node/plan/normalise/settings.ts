@@ -19,7 +19,7 @@ import {
 } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
-import type { Plan, Prometheus, ScriptSettings } from "../types.ts";
+import type { Cloud, Plan, Prometheus, ScriptSettings } from "../types.ts";
 
 type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "proxies" | "hosts" | "observe">;
 
@@ -105,11 +105,9 @@ function readScript(written: Values, { files }: Settings, problems: Problem[]): 
 }
 
 function readObserve(written: Values, targets: readonly string[], problems: Problem[]): Pick<Plan, "observe"> {
-  const { url: text, prometheus, queries, interval } = written as Partial<Record<string, string>>;
+  const { url: text, prometheus, interval } = written as Partial<Record<string, string>>;
   const others = {
-    ...(prometheus !== undefined && {
-      prometheus: { ...valid(readPrometheus(prometheus)), queries: mapOrEmpty(queries) as Prometheus["queries"] },
-    }),
+    ...(prometheus !== undefined && { prometheus: prometheusOf(written) }),
     intervalMs: ms(interval, DEFAULTS.observeIntervalMs),
   };
   if (text === undefined) return { observe: others };
@@ -118,4 +116,14 @@ function readObserve(written: Values, targets: readonly string[], problems: Prob
   const message = "must be an http or https URL, or a path such as /metrics if the plan has an HTTP target";
   problems.push({ path: ["observe", "url"], message });
   return {};
+}
+
+function prometheusOf({ prometheus, auth, headers, queries }: Values): Prometheus {
+  const given = Object.entries(mapOrEmpty(headers)).map(([name, value]) => [name.toLowerCase(), String(value)]);
+  return {
+    ...valid(readPrometheus(prometheus)),
+    ...(auth !== undefined && { auth: auth as Cloud }),
+    ...(given.length > 0 && { headers: Object.fromEntries(given) }),
+    queries: mapOrEmpty(queries) as Prometheus["queries"],
+  };
 }

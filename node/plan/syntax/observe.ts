@@ -1,6 +1,6 @@
 // Reads the address of a Prometheus server, and names the gauges and the URLs that `observe` gives a plan.
 
-import type { Plan, Prometheus } from "../types.ts";
+import type { Cloud, Plan, Prometheus } from "../types.ts";
 import { type Read, bad, good } from "./read-result.ts";
 
 /** The gauge of a scraped or queried value has its name after this prefix. */
@@ -14,10 +14,12 @@ export const INFINITE_VALUE = 1e300;
 
 export const QUERY_NAME = /^[A-Za-z]\w{0,63}$/;
 
+export const CLOUDS: readonly Cloud[] = ["sigv4", "azure"];
+
 const LOGIN = /^(?:[^:{}]+:)?\{\{\s*secret\.[\w.-]+\s*\}\}$/;
 
 /** The errors do not repeat the value, because it may contain a password. */
-export function readPrometheus(input: unknown): Read<Omit<Prometheus, "queries">> {
+export function readPrometheus(input: unknown): Read<Pick<Prometheus, "url" | "login">> {
   const [, scheme, login, rest] = /^(https?:\/\/)(?:(.*)@)?(.*)$/i.exec(typeof input === "string" ? input : "") ?? [];
   const url = scheme === undefined ? null : URL.parse(scheme + rest!);
   if (url === null || url.search !== "" || url.hash !== "")

@@ -4,6 +4,9 @@ import { percentDecoded } from "../../common/percent-decoded.ts";
 
 export const MASK = "***";
 
+/** Matches the references to secrets in a setting, and captures their names. */
+export const SECRET_REFERENCE = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
+
 /** These count as a credential only as a name's last word: `api_key` matches, but `monkey` and `key_size` do not. */
 const LAST_WORD = /^(?:key|pass|pw|pwd|pin|sig|auth|jwt|bearer|session|sid|otp|totp|hmac|assertion|csrf|xsrf)$/;
 /** These endings name a credential even if the words are run together, as in `accesstoken` or `JSESSIONID`. */

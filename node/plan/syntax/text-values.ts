@@ -10,6 +10,7 @@ const TEXT_MAPS: readonly unknown[] = ["headers", "metadata", "query", "form", "
 export function isUsedAsText(path: Path): boolean {
   const [key, second, third, ...rest] = innermostKeys(path);
   if (key === "data") return third === "rows";
+  if (key === "observe") return second === "headers";
   if (key === "tls") return second === "passphrase";
   // A list holds the words of a command, whereas a map holds the settings of a connection.
   if (key === "redis") return typeof second === "number";

@@ -6,7 +6,6 @@ import { createServer } from "node:http";
 import { it } from "node:test";
 import { observe } from "../../../node/agent/observe/observer.ts";
 import { processMetricsIn } from "../../../node/agent/observe/process-metrics.ts";
-import { TargetGuard } from "../../../node/net/guard.ts";
 import { forSeeds } from "../../support/random.ts";
 
 /** Observes a server that gives these responses in turn. A number is a status without a body. */
@@ -22,7 +21,7 @@ async function observed(responses: readonly (string | number)[], policy = { loop
   await observe(
     { url: `http://me:p%40ss@127.0.0.1:${server.address().port}/metrics?a=b`, intervalMs: 20 },
     {
-      guard: new TargetGuard(policy),
+      guard: policy,
       network: undefined,
       signal: ended.signal,
       isObserver: () => true,

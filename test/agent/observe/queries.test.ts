@@ -4,9 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { it } from "node:test";
-import { ask } from "../../../node/agent/observe/queries.ts";
-import { TargetGuard } from "../../../node/net/guard.ts";
-import { HttpDriver } from "../../../node/protocols/http/driver.ts";
+import { PrometheusClient } from "../../../node/agent/observe/queries.ts";
 
 const vector = (...values) => ({ resultType: "vector", result: values.map((value) => ({ value: [1, value] })) });
 
@@ -28,9 +26,9 @@ for (const [name, body, expected] of [
       response.end(JSON.stringify({ status: "success", ...body }));
     }).listen(0, "127.0.0.1");
     await once(server, "listening");
-    const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
     const prometheus = { url: `http://127.0.0.1:${server.address().port}`, queries: { a: "up" } };
-    const asked = ask(prometheus, 1500, { driver, secrets: {} }, new AbortController().signal);
-    assert.deepEqual(await asked.finally(() => driver.close()), [["a", expected]]);
+    const client = new PrometheusClient(prometheus, { guard: { loopbackOnly: true }, readSecrets: async () => ({}) });
+    const asked = client.ask(prometheus.queries, 1500, new AbortController().signal);
+    assert.deepEqual(await asked.finally(() => client.close()), [["a", expected]]);
     assert.deepEqual(urls, ["/api/v1/query?query=up&time=1.500&nocache=1"]);
   });
