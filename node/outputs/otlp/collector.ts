@@ -11,7 +11,7 @@ import { backoffMs, retryAfterMs } from "../../metrics/backoff.ts";
 import { CollectorSettings, type Environment, MAX_RESPONSE_BYTES } from "./collector-settings.ts";
 
 const GATEWAY_TIMEOUT = 504;
-const RETRYABLE = [429, 502, 503, GATEWAY_TIMEOUT];
+const RETRYABLE = [408, 429, 502, 503, GATEWAY_TIMEOUT];
 
 /** The export was sent, and nothing says whether the collector has stored it. */
 export class Unconfirmed extends Error {}

@@ -19,7 +19,7 @@ export function wantsDeltas(env: Environment, histograms: string, warn: (text: s
   return false;
 }
 
-const keyOf = ({ meter, labels, tags }: Reading): string => readingKey(meter, labels, tags);
+export const keyOf = ({ meter, labels, tags }: Reading): string => readingKey(meter, labels, tags);
 const countOf = ({ value }: Reading): number => (typeof value === "number" ? value : sketchCount(value));
 
 export class Deltas {

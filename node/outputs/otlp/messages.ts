@@ -16,6 +16,10 @@ const REQUEST = root.lookupType("Request");
 const RESPONSE = root.lookupType("Response");
 export const DELTA = 1;
 export const CUMULATIVE = 2;
+/** A point with this flag ends its series. Prometheus stores it as a stale marker. */
+const NO_RECORDED_VALUE = 1;
+
+export type Point = Reading & { readonly hasEnded?: true };
 
 /**
  * OpenTelemetry requires UCUM units. Metrics without a unit get "" rather than "1", because Prometheus appends `_ratio`
@@ -32,7 +36,7 @@ export interface PartialSuccess {
 /** `atMs` is the time of reading in milliseconds since the Unix epoch. */
 export function encodeRequest(
   resource: Pairs,
-  readings: readonly Reading[],
+  readings: readonly Point[],
   atMs: number,
   temporality = CUMULATIVE,
 ): Uint8Array {
@@ -61,7 +65,7 @@ export function partialSuccessOf(body: Uint8Array): PartialSuccess | null {
 
 function metricOf(
   { name, help, unit, type, isCustom }: Meter,
-  readings: readonly Reading[],
+  readings: readonly Point[],
   atMs: number,
   aggregationTemporality: number,
 ): object {
@@ -77,6 +81,7 @@ function metricOf(
     startTimeUnixNano: nanosecondsOf(Math.min(reading.startMs, atMs)),
     timeUnixNano: nanosecondsOf(atMs),
     ...valueOf(reading),
+    ...(reading.hasEnded && { flags: NO_RECORDED_VALUE }),
     exemplars: reading.exemplars?.map(({ traceId, durationMs, endMs }) => ({
       timeUnixNano: nanosecondsOf(endMs),
       asDouble: durationMs / 1000,

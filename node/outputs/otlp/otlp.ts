@@ -6,8 +6,8 @@ import { HEALTH_METERS as M } from "../../metrics/catalogue/meters.ts";
 import type { Reading } from "../../metrics/catalogue/reading.ts";
 import { untilPush } from "../../metrics/push-schedule.ts";
 import { Collector, Unconfirmed } from "./collector.ts";
-import { Deltas, wantsDeltas } from "./deltas.ts";
-import { type PartialSuccess, CUMULATIVE, DELTA, encodeRequest, partialSuccessOf } from "./messages.ts";
+import { Deltas, keyOf, wantsDeltas } from "./deltas.ts";
+import { type PartialSuccess, type Point, CUMULATIVE, DELTA, encodeRequest, partialSuccessOf } from "./messages.ts";
 
 export interface OtlpOptions {
   /**
@@ -23,7 +23,8 @@ export interface OtlpOptions {
    * each interval this agent exports.
    */
   readonly resource: Readonly<Record<string, string>>;
-  collect(): Reading[];
+  /** `nextInMs` is the time until the next export, or 0 for the last one. */
+  collect(nextInMs: number): Reading[];
   /** Returns the current time in milliseconds since the Unix epoch. */
   now(): number;
   onEvent(event: OtlpEvent): void;
@@ -55,6 +56,8 @@ export class OtlpExport {
   readonly #deltas: Deltas | null;
   /** The latest export of deltas. The next one can only be computed once its outcome is known. */
   #latest: Promise<boolean> | null = null;
+  /** The newest export that the collector may have stored. */
+  #stored: { readonly readings: readonly Reading[]; readonly atMs: number } = { readings: [], atMs: -Infinity };
   #pending = 0;
   #isFailing = false;
   #lastPartial = { atMs: Number.NEGATIVE_INFINITY, hasRejected: false };
@@ -84,40 +87,48 @@ export class OtlpExport {
     });
   }
 
-  /** Exports the final values, waits briefly for the collector, and returns whether it accepted them. */
+  /** Exports the current values, and returns whether the collector accepted them. */
+  export(nextInMs = this.#options.intervalMs): Promise<boolean> {
+    const { collect, now } = this.#options;
+    return this.#send(() => this.#cardinality.admit(collect(nextInMs), () => 1), now());
+  }
+
+  /** Exports the final values and ends all series. It waits briefly, and returns whether the values were accepted. */
   async leave(): Promise<boolean> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
-    const isAccepted = await Promise.race([this.#latest?.then(() => this.#export()) ?? this.#export(), late]);
-    if (isAccepted !== null) return isAccepted;
-    this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
-    void this.#collector.close();
-    return false;
+    const isAccepted = await Promise.race([this.#latest?.then(() => this.export(0)) ?? this.export(0), late]);
+    // A series cannot have two samples in one millisecond.
+    const endAll = () => this.#send(() => [], Math.max(this.#options.now(), this.#stored.atMs + 1));
+    if ((isAccepted && (await Promise.race([endAll(), late]))) === null) {
+      this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
+      void this.#collector.close();
+    }
+    return isAccepted === true;
   }
 
-  async #export(): Promise<boolean> {
-    const { collect, now, onError } = this.#options;
-    const atMs = now();
+  async #send(read: () => Reading[], atMs: number): Promise<boolean> {
     let readings: Reading[];
     let message: Uint8Array;
     try {
-      readings = this.#cardinality.admit(collect(), () => 1);
-      const deltas = this.#deltas?.of(readings);
-      message = encodeRequest(this.#resource, deltas ?? readings, atMs, deltas === undefined ? CUMULATIVE : DELTA);
+      readings = read();
+      const points = [...(this.#deltas?.of(readings) ?? readings), ...this.#endsBefore(readings)];
+      if (points.length === 0) return true;
+      message = encodeRequest(this.#resource, points, atMs, this.#deltas === null ? CUMULATIVE : DELTA);
     } catch (error) {
-      onError(error);
+      this.#options.onError(error);
       return false;
     }
     try {
       if (++this.#pending > MAX_CONCURRENT_EXPORTS)
         throw new Error("the collector has not responded to earlier exports yet");
       const response = await this.#collector.post(message, this.#deltas !== null);
-      this.#deltas?.onAccepted(readings, atMs);
+      this.#onStored(readings, atMs);
       this.#ended(null);
       this.#reportPartial(partialSuccessOf(response));
       return true;
     } catch (error) {
-      if (error instanceof Unconfirmed) this.#deltas?.onAccepted(readings, atMs);
+      if (error instanceof Unconfirmed) this.#onStored(readings, atMs);
       const { message: reason, code } = error as NodeJS.ErrnoException;
       // UND_ERR_DESTROYED means that `leave` abandoned this export, and has already counted it as failed.
       if (code !== "UND_ERR_DESTROYED") this.#ended(reason || String(code));
@@ -125,6 +136,22 @@ export class OtlpExport {
     } finally {
       this.#pending--;
     }
+  }
+
+  /**
+   * Returns a last point for each stored series that `readings` lacks. It repeats the value, which is harmless if a receiver
+   * ignores the flag. A delta would then count twice, so deltas just stop.
+   */
+  #endsBefore(readings: readonly Reading[]): Point[] {
+    const current = new Set(readings.map(keyOf));
+    return this.#stored.readings
+      .filter((one) => !current.has(keyOf(one)) && (this.#deltas === null || one.meter.type === "gauge"))
+      .map((one) => ({ ...one, exemplars: undefined, hasEnded: true }));
+  }
+
+  #onStored(readings: readonly Reading[], atMs: number): void {
+    this.#deltas?.onAccepted(readings, atMs);
+    if (atMs >= this.#stored.atMs) this.#stored = { readings, atMs };
   }
 
   #reportPartial(partial: PartialSuccess | null): void {
@@ -151,8 +178,8 @@ export class OtlpExport {
     const { intervalMs, resource } = this.#options;
     const waitMs = untilPush(Date.now(), intervalMs, resource["service.instance.id"] ?? "");
     this.#timer = setTimeout(() => {
-      if (this.#deltas === null) void this.#export();
-      else if (this.#pending === 0) this.#latest = this.#export();
+      if (this.#deltas === null) void this.export();
+      else if (this.#pending === 0) this.#latest = this.export();
       this.#schedule();
     }, waitMs).unref();
   }

@@ -24,7 +24,8 @@ export interface RemoteWriteOptions {
    * The values of COMMON_LABELS. The second one, the instance, also determines when in each interval this agent pushes.
    */
   readonly common: readonly string[];
-  collect(): Reading[];
+  /** `nextInMs` is the time until the next push, or 0 for the last one. */
+  collect(nextInMs: number): Reading[];
   /** Returns the time for sample timestamps, in milliseconds since the Unix epoch. */
   now(): number;
   onEvent(event: SenderEvent): void;
@@ -140,7 +141,7 @@ export class RemoteWrite {
       this.#pushes++;
       // The counters are read first, and the rest can take long on a busy machine. A later time would distort their rate.
       const atMs = now();
-      const all = collect();
+      const all = collect(this.#isLeaving ? 0 : this.#intervalMs());
       // A classic histogram takes 14 series, so drop the per-request histograms and keep only the per-scenario ones.
       const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
       const admitted = this.#cardinality.admit(readings, (reading) => seriesOf(reading, histograms));

@@ -18,6 +18,7 @@ export interface OtlpPoint {
   readonly attributes: Readonly<Record<string, string>>;
   readonly startTimeUnixNano: number;
   readonly timeUnixNano: number;
+  readonly flags: number;
   readonly asDouble: number;
   readonly count: number;
   readonly sum: number;

@@ -25,8 +25,8 @@ beforeEach(async () => {
 });
 afterEach(() => collector[Symbol.asyncDispose]());
 
-/** Starts an exporter whose interval is longer than any test, so that it exports only when `leave` is called. */
-function start(readings: () => Reading[], url = collector.url): OtlpExport {
+/** Starts an exporter whose interval is longer than any test, so that it exports only when it is told to. */
+function start(readings: (nextInMs: number) => Reading[], url = collector.url): OtlpExport {
   return new OtlpExport({
     url,
     intervalMs: 3_600_000,
@@ -47,7 +47,7 @@ it("deltas add up to the totals, and the next export covers one that was refused
   const exporter = start(() => [gauge(count), requests(count), durations(sketchOf(Array(count).fill(250)))]);
   for (count of [3, 5, 9]) {
     collector.respond = (response) => response.writeHead(count === 5 ? 400 : 200).end();
-    assert.equal(await exporter.leave(), count !== 5);
+    assert.equal(await exporter.export(), count !== 5);
   }
   const [, , last] = collector.exported.map(({ metrics }) => metrics);
   const [level, sum, histogram] = last.map(({ temporality, points: [point] }) => ({ temporality, ...point }));
@@ -72,12 +72,48 @@ for (const [what, respond] of Object.entries({
     const exporter = start(() => [requests(count)]);
     for (count of [3, 5, 9]) {
       collector.respond = count === 5 ? respond : (response) => response.end();
-      await exporter.leave();
+      await exporter.export();
     }
     const stored = collector.exported.map(({ metrics }) => metrics[0].points[0].asDouble);
     assert.deepEqual(stored, [3, 2, 4]);
     assert.match(events[0].reason, /may have been stored/);
   });
+
+describe("the end of a series", () => {
+  const exported = () =>
+    collector.exported.map(({ metrics }) =>
+      metrics.flatMap(({ points }) => points.map((one) => `${one.asDouble ?? one.count}${one.flags ? " ends" : ""}`)),
+    );
+
+  it("is marked once when it is gone, also after a failed export, and for all series after the final values", async () => {
+    let ofRun = [requests(7), durations(LATENCIES)];
+    const one = start((nextInMs) => [gauge(nextInMs), ...ofRun]);
+    await one.export();
+    ofRun = [];
+    for (const status of [400, 200]) {
+      collector.respond = (response) => response.writeHead(status).end();
+      await one.export();
+    }
+    assert.equal(await one.leave(), true);
+    const ended = ["3600000", "7 ends", "3000 ends"];
+    assert.deepEqual(exported(), [["3600000", "7", "3000"], ended, ended, ["0"], ["0 ends"]]);
+    const [final, end] = collector.exported.slice(-2).map(({ metrics }) => metrics[0].points[0].timeUnixNano);
+    assert.ok(end - final > 0.9e6);
+  });
+
+  it("repeats no delta", async (t) => {
+    process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] = "delta";
+    t.after(() => delete process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"]);
+    await leave([gauge(1), requests(7)]);
+    assert.deepEqual(exported(), [["1", "7"], ["1 ends"]]);
+  });
+});
+
+it("the final values are sent again after a 408", async () => {
+  const statuses = [408];
+  collector.respond = (response) => response.writeHead(statuses.pop() ?? 200).end();
+  assert.deepEqual([await leave([requests(7)]), events], [true, []]);
+});
 
 describe("an export", () => {
   it("carries the catalogue's names, units, kinds and labels as protobuf over HTTP", async () => {
@@ -161,7 +197,7 @@ it("a partial success is reported once, and an empty one is a full success", asy
     [4, "too old"],
   ] as const) {
     collector.respond = (response) => response.end(partialSuccess(rejected, reason));
-    assert.equal(await one.leave(), true);
+    assert.equal(await one.export(), true);
   }
   assert.deepEqual(events, [
     { kind: "partial", rejectedPoints: 0, reason: "deprecated" },
@@ -255,7 +291,7 @@ it("an export follows the OTEL_EXPORTER_OTLP variables, and is repeated after a 
   Object.assign(process.env, variables);
   t.after(() => Object.keys(variables).forEach((name) => delete process.env[name]));
   const statuses = [503, 200];
-  collector.respond = (response) => response.writeHead(statuses.shift()).end();
+  collector.respond = (response) => response.writeHead(statuses.shift() ?? 200).end();
   assert.equal(await leave([requests(7)]), true);
   const { headers, metrics } = collector.exported[1];
   assert.deepEqual(

@@ -156,3 +156,25 @@ describe("an agent that leaves", () => {
     assert.deepEqual([receiver.received.length, faults], [0, [fault]]);
   });
 });
+
+it("each push is told when the next one comes, and the last that none does", async () => {
+  await using receiver = await Receiver.start();
+  const told = new Set<number>();
+  const first = Promise.withResolvers<void>();
+  const push = new RemoteWrite({
+    ...settingsFor(receiver),
+    protocol: "auto",
+    intervalMs: 20,
+    collect(nextInMs) {
+      told.add(nextInMs);
+      first.resolve();
+      return [gauge(1)];
+    },
+    now: () => Date.now(),
+    onEvent() {},
+    onError: assert.fail,
+  });
+  await first.promise;
+  await push.leave();
+  assert.deepEqual([...told], [20, 0]);
+});
