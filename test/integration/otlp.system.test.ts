@@ -45,6 +45,8 @@ it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 
   assert.equal(collector.total("loadswarm_requests_total"), requests.total);
   assert.equal(collector.total("loadswarm_iterations_total"), iterations.started);
   assert.equal(collector.total("loadswarm_received_bytes_total"), requests.bytesReceived);
+  const [next] = pointsOf(collector, "loadswarm_next_push_seconds");
+  assert.deepEqual([next.asDouble, next.flags], [0, 1], "the agent says that it has left");
   const durations = pointsOf(collector, "loadswarm_request_duration_seconds");
   const trend = metrics["http_req_duration"]!;
   assert.deepEqual(

@@ -1,6 +1,8 @@
 // Starts an agent's metrics exporters (remote write and OTLP) and logs their status changes.
 
 import { withNewExemplars } from "../../metrics/catalogue/exemplars.ts";
+import { HEALTH_METERS } from "../../metrics/catalogue/meters.ts";
+import type { Reading } from "../../metrics/catalogue/reading.ts";
 import type { OtlpEvent } from "../../outputs/otlp/otlp.ts";
 import type { SenderEvent } from "../../outputs/remote-write/sender.ts";
 import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
@@ -41,6 +43,12 @@ export async function startPushes({ remoteWrite, otlp }: CheckedConfig, sources:
   return pushes;
 }
 
+/** Each receiver learns when to expect the next push, so that an alert can tell a silent agent from one that has left. */
+function collectorOf(metrics: AgentMetrics): (nextInMs: number) => Reading[] {
+  const read = withNewExemplars(() => metrics.read());
+  return (nextInMs) => [...read(), { meter: HEALTH_METERS.nextPush, labels: [], value: nextInMs / 1000, startMs: 0 }];
+}
+
 async function startOtlp(
   config: CheckedOtlp & { readonly url: string },
   { identity, metrics, failures, now, log }: PushSources,
@@ -58,7 +66,7 @@ async function startOtlp(
       // Agents that shared an id would write to the same series.
       "service.instance.id": identity.name,
     },
-    collect: withNewExemplars(() => metrics.read()),
+    collect: collectorOf(metrics),
     now,
     onEvent(status) {
       failures.note("the OTLP export", status);
@@ -88,7 +96,7 @@ async function startRemoteWrite(
     intervalMs: config.intervalMs,
     maxAgeMs: config.maxAgeMs,
     common: ["loadswarm", identity.name, identity.node, identity.zone],
-    collect: withNewExemplars(() => metrics.read()),
+    collect: collectorOf(metrics),
     now,
     onEvent(status) {
       failures.note("remote write", status);

@@ -347,6 +347,7 @@ export const HEALTH_METERS = {
     [],
     "Series over the limit: names that are counted together as __other__, and omitted gauges of runs",
   ),
+  nextPush: gauge("next_push_seconds", [], "Time until the next push or OTLP export; 0 in the last one"),
   otlpExports: counter(
     "otlp_exports",
     ["result"],
