@@ -21,6 +21,8 @@ spec:
               app.kubernetes.io/name: loadswarm
       ports:
         - port: mesh
+        # Istio's ambient mode carries all traffic between its pods on this port.
+        - port: 15008
     # Kubelets and scrapers in any namespace may reach the probes and /metrics, which accept no commands.
     - ports:
         - port: health
@@ -31,6 +33,7 @@ spec:
               app.kubernetes.io/name: loadswarm
       ports:
         - port: mesh
+        - port: 15008
     # DNS may go to any address, because each platform has its own link-local resolver (NodeLocal DNSCache, GKE's Cloud
     # DNS, AKS's LocalDNS). All other ports of those addresses stay closed.
     - ports:

@@ -192,7 +192,7 @@ serviceAccount:
 # This lets Google Cloud's managed Prometheus scrape every agent.
 podMonitoring: false
 
-# This lets the Prometheus operator scrape every agent, and it needs the operator's CustomResourceDefinitions.
+# This lets the Prometheus operator scrape every agent, or Azure's managed Prometheus if the cluster has only that.
 podMonitor: false
 
 # This gives the Prometheus operator alert rules for the swarm. If it selects rules by a label, put that into commonLabels.

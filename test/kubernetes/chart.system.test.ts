@@ -341,6 +341,26 @@ describe("the Helm chart", { skip }, () => {
       );
   });
 
+  it("gives each Service a selector of its own that matches all agents, as AKS Automatic demands", () => {
+    const api = { enabled: true, hosts: ["a.test"] };
+    const all = templated({ api, mesh: { mode: "pod", serviceType: "LoadBalancer" } });
+    const selectors = all.filter(({ kind }) => kind === "Service").map(({ spec }) => spec.selector);
+    assert.equal(new Set(selectors.map((selector) => JSON.stringify(selector))).size, 3);
+    for (const name of ["DaemonSet/loadswarm", "Deployment/loadswarm-extra"])
+      for (const selector of selectors)
+        assert.partialDeepStrictEqual(find(all, name)["spec"].template.metadata.labels, selector);
+  });
+
+  it("gives the PodMonitor to Azure's managed Prometheus if the cluster lacks the operator", () => {
+    const [azure, operator] = ["azmonitoring.coreos.com/v1", "monitoring.coreos.com/v1"];
+    const versionWith = (apis: string) =>
+      find(
+        objectsOf(helm(["template", "loadswarm", `--api-versions=${apis}`], { podMonitor: true })),
+        "PodMonitor/loadswarm",
+      ).apiVersion;
+    assert.deepEqual([versionWith(azure), versionWith(`${azure},${operator}`)], [azure, operator]);
+  });
+
   it("narrows the network policy, opens it for EKS Pod Identity, or leaves it out", () => {
     const api = { enabled: true, hosts: ["a.test"] };
     const policiesOf = (networkPolicy: Fields) =>

@@ -253,6 +253,14 @@ describe("the network policy", { skip }, () => {
     }
   });
 
+  it("opens the tunnel of Istio's ambient mode only to the peers of the swarm's port and of the API", () => {
+    const policies = withComponents(["api", "mesh"]).filter(({ kind }) => kind === "NetworkPolicy");
+    const rules = policies.flatMap(({ spec }) => [...(spec.ingress ?? []), ...(spec.egress ?? [])]);
+    const having = (...wanted) => rules.filter(({ ports }) => ports?.some(({ port }) => wanted.includes(port)));
+    assert.equal(having(15008).length, 5);
+    assert.deepEqual(having(15008), having("mesh", 7400, "api"));
+  });
+
   it("lets agents reach pods by selector, since address blocks do not match pods with Cilium", () => {
     const { egress } = find(objects("."), "NetworkPolicy/loadswarm")["spec"];
     const anyPort = egress.filter((rule: Fields) => rule["ports"] === undefined).flatMap((rule: Fields) => rule["to"]);
@@ -372,7 +380,9 @@ describe("components", { skip }, () => {
     const { targetPort } = find(all, `Service/${name}`)["spec"].ports.find(
       (each: Fields) => each["name"] === port.name,
     );
-    assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress, [{ ports: [{ port: targetPort }] }]);
+    assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress, [
+      { ports: [{ port: targetPort }, { port: 15008 }] },
+    ]);
     for (const { spec } of agentsOf(all)) {
       const { ports, env } = containerOf(spec);
       const { containerPort } = ports.find((each: Fields) => each["name"] === targetPort);

@@ -21,6 +21,8 @@
 {{- $service := include "loadswarm.read" (dict "root" . "file" "base/service.yaml") | fromYaml }}
 {{- $_ := set $service.metadata "name" "loadswarm-mesh" }}
 {{- include "loadswarm.annotate" (dict "metadata" $service.metadata "annotations" $mesh.serviceAnnotations) }}
+{{- /* AKS Automatic refuses a Service that repeats the selector of another. */}}
+{{- $_ := set $service.spec.selector "app.kubernetes.io/part-of" "loadswarm" }}
 {{- /* The policy Local keeps the source address, which mesh.from is compared with. */}}
 {{- $_ := set $service "spec" (dict "type" $mesh.serviceType "externalTrafficPolicy" "Local" "selector" $service.spec.selector "ports" (list (first $service.spec.ports))) }}
 ---

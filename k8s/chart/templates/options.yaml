@@ -7,8 +7,14 @@ metadata: {{ toJson $metadata }}
 data: {{- . | nindent 2 }}
 {{- end }}
 {{- if .Values.podMonitor }}
+{{- $monitor := include "loadswarm.read" (dict "root" . "file" "components/pod-monitor/pod-monitor.yaml") | fromYaml }}
+{{- /* Azure's managed Prometheus has the same kind in a group of its own. */}}
+{{- $azure := "azmonitoring.coreos.com/v1" }}
+{{- if and (.Capabilities.APIVersions.Has $azure) (not (.Capabilities.APIVersions.Has $monitor.apiVersion)) }}
+{{- $_ := set $monitor "apiVersion" $azure }}
+{{- end }}
 ---
-{{ include "loadswarm.read" (dict "root" . "file" "components/pod-monitor/pod-monitor.yaml") }}
+{{ toYaml $monitor }}
 {{- end }}
 {{- if .Values.podMonitoring }}
 ---

@@ -16,3 +16,5 @@ spec:
   ingress:
     - ports:
         - port: api
+        # Istio's ambient mode carries all traffic between its pods on this port.
+        - port: 15008

@@ -9,8 +9,10 @@ metadata:
     app.kubernetes.io/part-of: loadswarm
 spec:
   type: ClusterIP
+  # AKS Automatic refuses a Service that repeats the selector of another.
   selector:
     app.kubernetes.io/name: loadswarm
+    loadswarm.io/agent: "true"
   ports:
     - name: api
       port: 7480

@@ -17,7 +17,10 @@ spec:
   ingress:
     - ports:
         - port: 7400
+        # Istio's ambient mode carries all traffic between its pods on this port.
+        - port: 15008
   # The rule for targets may have been narrowed, and under Cilium it does not cover the host ports of nodes.
   egress:
     - ports:
         - port: 7400
+        - port: 15008
