@@ -33,8 +33,7 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 - **Either push or scrape.** If one Prometheus does both, sums count everything twice. The dashboards expect the push.
 - **Classic histograms** are kept per scenario. An agent switches to them if the receiver reports that native ones are
   disabled. For a receiver that drops those in silence, set \`--remote-write-histograms classic\`.
-- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver, or 6 if a push
-  is unanswered. It honours a \`Retry-After\` if it can still exit within 27 seconds.
+- **Short runs.** An agent pushes its final values before it exits, and waits a few seconds for the receiver.
 - **Redirects.** A push follows 307 and 308. Another host gets no credentials and no custom headers.
 - **[k6's series](k6-outputs.md#k6s-series-in-prometheus)** are outside the limits on this page.
 - **Slow receivers.** If the receiver cannot keep up, an agent skips pushes. The graphs get coarser, but no counts are lost.
@@ -44,19 +43,18 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
 ### Amazon and Azure
 
 \`--remote-write-auth\` authorizes pushes with the pod's own identity. This was tested against mocks, and no cloud was tried.
-While the identity is refused, samples wait in the queue as in an outage.
 
 - **\`sigv4\`** uses the first of these: \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, the web identity that the service
   account annotation \`eks.amazonaws.com/role-arn\` provides, the profile \`AWS_PROFILE\` or \`default\`, and EKS Pod Identity.
-  With Pod Identity, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`.
+  With Pod Identity, the NetworkPolicy of \`k8s/\` needs the component \`eks-pod-identity\`. The role needs \`aps:RemoteWrite\`, and for queries \`aps:QueryMetrics\`.
   \`--remote-write-role ARN\` assumes a second role, and so does a profile with \`role_arn\`, which may have an \`external_id\`.
   A profile may use SSO or \`credential_process\`, but neither MFA nor the instance role.
   The region comes from the URL, \`AWS_REGION\` or the profile, and \`AWS_ENDPOINT_URL_STS\` names another token service.
 - **\`azure\`** uses the workload identity that the pod label \`azure.workload.identity/use: "true"\` and the service account
   annotation \`azure.workload.identity/client-id\` provide. Without it, the agent asks the metadata service (or
   \`AZURE_POD_IDENTITY_AUTHORITY_HOST\`) for the managed identity in \`AZURE_CLIENT_ID\`, which the NetworkPolicy of \`k8s/\`
-  blocks. The identity needs the role Monitoring Metrics Publisher. Only Azure's public cloud is supported.
-  The token proxy of an identity binding (\`AZURE_KUBERNETES_TOKEN_PROXY\`) is used if AKS names one.
+  blocks. The identity needs the role Monitoring Metrics Publisher, and for queries Monitoring Data Reader.
+  Only Azure's public cloud is supported. Identity bindings work too.
 
 ### Proxies
 
@@ -71,8 +69,7 @@ HTTP to loopback, never go through a proxy. The load has [its own rules](protoco
 \`OTEL_EXPORTER_OTLP_ENDPOINT\` (without the flag), \`_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, \`_CERTIFICATE\`,
 \`_CLIENT_CERTIFICATE\` and \`_CLIENT_KEY\`, and their \`METRICS\` forms, work as in any exporter. So do \`OTEL_SERVICE_NAME\` and
 \`OTEL_RESOURCE_ATTRIBUTES\`, except that \`service.instance.id\` is always the agent's name. The endpoint variables are
-ignored with \`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\`. If the protocol is \`grpc\`, they are ignored with
-a warning.
+ignored with \`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\`.
 
 Counts are cumulative from the start of the run, so the next export makes up for a failed one.
 \`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\` exports deltas instead. Deltas that get no answer are logged and
@@ -93,8 +90,7 @@ Prometheus 3 (tested with 3.9.1) accepts the export at
   at 0. A killed agent's last seconds are missing. If an agent restarts under the same name, only the larger of its two
   counts is included. \`loadswarm_swarm_final_requests\` has the summary's count even then.
 - **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. One agent
-  of each run, the *reporter*, also pushes the merged results of the whole swarm. For the largest plans it may do so only
-  every 15 s.
+  of each run, the *reporter*, also pushes the merged results of the whole swarm.
 - **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
   and of its slowest in every five seconds. The latency panel shows them. Prometheus
   needs \`--enable-feature=exemplar-storage\`.
@@ -116,8 +112,7 @@ its first 16 tags in alphabetical order.
 All of them have the labels \`run_id\` and \`scenario\`. In the name of a metric or a tag, anything but ASCII letters,
 digits and \`_\` becomes \`_\`, and such a name ends in eight hexadecimal digits of its SHA-256, so that no two collide.
 
-Native and exponential histograms have buckets for a trend's negative values, which also lower its sum. The classic
-buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 2,500, 5,000, 10,000, 30,000, 60,000 and 100,000.
+The classic buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 2,500, 5,000, 10,000, 30,000, 60,000 and 100,000.
 
 ## Series and cost
 
