@@ -147,8 +147,8 @@ function linksFrom(uid: string, hasTimeRange: boolean): DashboardLinkBuilder[] {
   );
   const others = new DashboardLinkBuilder("More").type(DashboardLinkType.Dashboards).tags([OF_ONE_RUN]);
   return [
-    link("All runs", "/d/loadswarm-runs?${datasource:queryparam}").icon("dashboard"),
-    wholeRun.icon("bolt").tooltip("Show the time range of this run").includeVars(true),
+    link("Runs", "/d/loadswarm-runs?${datasource:queryparam}"),
+    wholeRun.tooltip("Show the time range of this run").includeVars(true),
     others.asDropdown(true).keepTime(true).includeVars(true),
   ];
 }

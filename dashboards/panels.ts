@@ -30,8 +30,6 @@ export const STALE_AFTER = "${stale_seconds}s";
 
 /** This rate window spans four pushes, and Grafana widens it to suit the zoom level. */
 export const W = "[$__rate_interval]";
-/** This window spans little more than two pushes, so that a short outage shows at its full height. */
-export const SHORT = "[${short_seconds}s]";
 /** This window covers the selected time range, and is the same at every step of a graph. */
 export const WHOLE_RANGE = "[$__range] @ end()";
 
@@ -156,7 +154,7 @@ export function overElapsedTime(
     .withTransformation({ id: "joinByField", options: { byField: "Time", mode: "outer" } })
     .withTransformation({ id: "organize", options: { excludeByName: { Time: true } } })
     .xField(x)
-    .overrideByName(x, [{ id: "unit", value: "dthms" }]);
+    .overrideByName(x, [{ id: "unit", value: "suffix:s" }]);
 }
 
 function asGraph<P extends timeseries.PanelBuilder | trend.PanelBuilder>(
@@ -222,7 +220,7 @@ export function word(options: Omit<PanelOptions, "unit">, expr: string, label: s
 
 /** Builds a panel with a bar for each series, whose colour shows the state that `mappings` give each value. */
 export function states(options: Omit<PanelOptions, "unit">, query: Query): statetimeline.PanelBuilder {
-  return setUp(new statetimeline.PanelBuilder(), { ...options, unit: "none" }, [query], false)
+  const panel = setUp(new statetimeline.PanelBuilder(), { ...options, unit: "none" }, [query], false)
     .mappings(options.mappings ?? [])
     .colorScheme(new FieldColorBuilder().mode(FieldColorModeId.Fixed))
     .showValue(common.VisibilityMode.Never)
@@ -233,6 +231,9 @@ export function states(options: Omit<PanelOptions, "unit">, query: Query): state
         .displayMode(common.LegendDisplayMode.List)
         .placement(common.LegendPlacement.Bottom),
     );
+  // The builder asks for pages, whose buttons would take the room of two bars.
+  delete panel.build().options?.perPage;
+  return panel;
 }
 
 /** Builds a heatmap panel that shows a histogram over time. `ofRanges` queries the buckets of VictoriaMetrics, which are not cumulative. */

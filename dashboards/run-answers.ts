@@ -5,7 +5,7 @@ import { LineInterpolation } from "@grafana/grafana-foundation-sdk/common";
 import { BEFORE_RANGE, lastBefore } from "./counts.ts";
 import type { Row } from "./frame.ts";
 import { ofLatestRepeat } from "./latest-repeat.ts";
-import { FAILURE_LIMITS, latest, line, number, plannedRate, SHORT, stacked, W } from "./panels.ts";
+import { FAILURE_LIMITS, latest, line, number, plannedRate, stacked, W } from "./panels.ts";
 import { withMatch } from "./promql.ts";
 import {
   DROPPED,
@@ -19,6 +19,7 @@ import {
   REQUEST,
   REQUESTS,
   SCENARIO,
+  sharpRate,
   total,
 } from "./run-queries.ts";
 import { VERDICT_PANELS } from "./run-verdict.ts";
@@ -64,7 +65,7 @@ const PLANNED_VUS = `sum(quantile by(scenario) (0.5, ${latest(`loadswarm_planned
 
 /** A request without a status is named by its outcome. Agents before 0.11 push only the class of a status. */
 function responses(outcome: string, withoutStatus: string): string {
-  const rates = perSecond(REQUESTS, `${REQUEST},outcome="${outcome}"`, "status, status_class", SHORT);
+  const rates = sharpRate(REQUESTS, `${REQUEST},outcome="${outcome}"`, "status, status_class");
   const classes = withMatch(rates, "code", "$1", "status_class", "(.*)");
   return withMatch(withMatch(classes, "code", withoutStatus, "code", "none"), "code", "$1", "status", "(.+)");
 }
@@ -151,7 +152,7 @@ export const FIRST_SCREEN: Row = {
 };
 
 const failedFraction = (name: string, more: string, labels = ""): string =>
-  `${perSecond(name, REQUEST + more, labels, SHORT)} / on() group_left() (${perSecond(REQUESTS, REQUEST, "", SHORT)} > 0)`;
+  `${sharpRate(name, REQUEST + more, labels)} / on() group_left() (${sharpRate(REQUESTS, REQUEST)} > 0)`;
 
 export const FAILURES_AND_AGENTS: Row = {
   title: "Failures and agents",
@@ -190,7 +191,7 @@ export const FAILURES_AND_AGENTS: Row = {
         ...GRAPH,
       },
       {
-        expr: `${failedFraction(REQUESTS, FAILED)} or 0 * (${perSecond(REQUESTS, REQUEST, "", SHORT)} > 0)`,
+        expr: `${failedFraction(REQUESTS, FAILED)} or 0 * (${sharpRate(REQUESTS, REQUEST)} > 0)`,
         legend: "failed",
       },
       { expr: failedFraction("${totals}_errors_total", "", "kind"), legend: "{{kind}}" },

@@ -99,14 +99,14 @@ function p95(side: Side): string {
   return `(${ofSummary} or histogram_quantile(0.95, sum by(request) (rate(${durations}))))`;
 }
 
-/** Runs of one test differ by a few percent, so only a larger change has a colour. */
+/** The p95 of a few hundred requests often differs by a fifth between equal runs. Only a larger change has a colour. */
 const CHANGE = {
   unit: "percentunit",
   decimals: 0,
   colour: "green",
   limits: [
-    [-0.1, "text"],
-    [0.1, "red"],
+    [-0.25, "text"],
+    [0.25, "red"],
   ],
 } as const;
 const FAILURES = { unit: "percentunit", limits: FAILURE_LIMITS, colour: "text" };

@@ -16,6 +16,7 @@ import {
   latencyVariable,
   namedVariable,
   percentileScopeVariable,
+  sharpRateVariable,
   totalsVariable,
 } from "./variables.ts";
 
@@ -256,6 +257,7 @@ export const runOverview = () =>
     histogramPoints: 90,
     variables: [
       ...filterVariables(),
+      sharpRateVariable(),
       totalsVariable(),
       namedVariable(),
       percentileScopeVariable(),

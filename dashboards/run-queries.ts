@@ -28,8 +28,12 @@ export const NAMED_DURATION = "${named}_request_duration_seconds";
 /** Queries how much a counter of the run has grown in the time range. */
 export const total = (name: string, more = "", labels = ""): string => countOf(F, name, more, labels);
 
-export const perSecond = (name: string, more = "", labels = "", window = W): string =>
-  `${sumBy(labels)}(rate(${name}{${F}${more}}${window}))`;
+export const perSecond = (name: string, more = "", labels = ""): string =>
+  `${sumBy(labels)}(rate(${name}{${F}${more}}${W}))`;
+
+/** On a short time range this rate is that of the last push alone, so that a short outage shows at its full height. */
+export const sharpRate = (name: string, more = "", labels = ""): string =>
+  `${sumBy(labels)}(\${sharp_rate}(${name}{${F}${more}}[\${short_seconds}s]))`;
 
 /** Returns lines for the median, p95 and p99 of a histogram, merged over all agents. */
 export const percentiles = (name: string, more = ""): Query[] =>

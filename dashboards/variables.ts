@@ -67,7 +67,11 @@ const STALE_PUSHES = 3;
 const SHORT_PUSHES = 2.4;
 const SHORT_POINTS = 120;
 
-/** Returns the longest push interval in the time range, and the windows that follow from it (panels.ts). */
+/** Where a step spans several pushes, `irate` would show only the last of them. */
+export const sharpRateVariable = (): Variable =>
+  choice("sharp_rate", `vector(\${short_seconds}) <= ${Math.ceil(SHORT_PUSHES)} * \${push_seconds}`, "irate", "rate");
+
+/** Returns the longest push interval in the time range, and the windows that follow from it. */
 export const intervalVariables = (): Variable[] => [
   hiddenNumber(
     "push_seconds",

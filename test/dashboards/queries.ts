@@ -63,6 +63,7 @@ const HIDDEN = {
   restarted: "no-agent-has-restarted",
   restart_step: "1h",
   short_seconds: "12",
+  sharp_rate: "irate",
   scenario: ".*",
   request: ".*",
   unreported: "loadswarm",

@@ -35,7 +35,9 @@ const SETTINGS = {
 async function startServer(stack) {
   if (/^https?:/.test(GRAFANA)) return GRAFANA.replace(/\/$/, "");
   const [{ path }, port] = [stack.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-grafana-"))), await freePort()];
-  const folders = Object.fromEntries(["DATA", "LOGS", "PLUGINS", "PROVISIONING"].map((one) => [`GF_PATHS_${one}`, join(path, one)]));
+  const folders = Object.fromEntries(
+    ["DATA", "LOGS", "PLUGINS", "PROVISIONING"].map((one) => [`GF_PATHS_${one}`, join(path, one)]),
+  );
   const env = { ...SETTINGS, ...folders, GF_SERVER_HTTP_PORT: String(port) };
   const child = spawn(join(GRAFANA, "bin/grafana"), ["server", "--homepath", GRAFANA], { env, stdio: "ignore" });
   stack.defer(async () => void (child.kill("SIGKILL") && (await once(child, "exit"))));
@@ -45,16 +47,31 @@ async function startServer(stack) {
 /** Everything that this starts ends with `stack`. */
 export async function startGrafana(stack, prometheusUrl) {
   const url = await startServer(stack);
-  const health = () => fetch(`${url}/api/health`).then((response) => response.ok && response.json(), () => false);
+  const health = () =>
+    fetch(`${url}/api/health`).then(
+      (response) => response.ok && response.json(),
+      () => false,
+    );
   const { version } = await until("Grafana is up", health, 120_000);
   const call = (method, path, body) =>
-    fetch(`${url}/api/${path}`, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+    fetch(`${url}/api/${path}`, {
+      method,
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    });
   const post = async (path, body) => {
     const response = await call("POST", path, body);
     assert.ok(response.ok, await response.text());
   };
   await call("DELETE", "datasources/uid/judge");
-  await post("datasources", { uid: "judge", name: "Prometheus", type: "prometheus", access: "proxy", url: prometheusUrl, isDefault: true });
+  await post("datasources", {
+    uid: "judge",
+    name: "Prometheus",
+    type: "prometheus",
+    access: "proxy",
+    url: prometheusUrl,
+    isDefault: true,
+  });
   for (const file of globSync(join(JUDGED_DASHBOARDS, "*.json")))
     await post("dashboards/db", { dashboard: JSON.parse(readFileSync(file, "utf8")), overwrite: true });
   const browser = stack.use(await startBrowser());
@@ -80,7 +97,10 @@ class Page {
   constructor(tab) {
     this.tab = tab;
     const ended = (request) => this.#pending.delete(request) && (this.#lastMs = Date.now());
-    tab.on("request", (request) => this.#pending.add(request)).on("requestfinished", ended).on("requestfailed", ended);
+    tab
+      .on("request", (request) => this.#pending.add(request))
+      .on("requestfinished", ended)
+      .on("requestfailed", ended);
     tab.on("pageerror", ({ message }) => this.errors.push(message));
     tab.on("response", async (response) => {
       if (response.status() === 200 || !/\/api\/(ds|datasources|dashboards)\//.test(response.url())) return;
@@ -128,14 +148,18 @@ class Page {
 
   /** Returns the rows that a table shows, with its cells by the titles of their columns. */
   async table(title) {
-    const [names = [], ...rows] = await (await this.#content(title))
+    const [names = [], ...rows] = await (
+      await this.#content(title)
+    )
       .getByRole("row")
       .evaluateAll((all) => all.map(({ children }) => [...children].map(({ textContent }) => textContent.trim())));
     return rows.map((cells) => Object.fromEntries(cells.map((text, i) => [names[i], text])));
   }
 
   async legend(title) {
-    return (await this.#content(title)).locator("[data-testid^='data-testid VizLegend series'] button").allTextContents();
+    return (await this.#content(title))
+      .locator("[data-testid^='data-testid VizLegend series'] button")
+      .allTextContents();
   }
 
   /** Returns the panels that begin on the screen, with what is wrong with each. */
