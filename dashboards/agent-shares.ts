@@ -44,25 +44,23 @@ const withoutQuorum = (window: string): string =>
   `(min by(instance) (min_over_time(loadswarm_quorum${window})) == bool 0 > 0)`;
 const verdict = (window: string): string => byAgent(`max_over_time(loadswarm_agent_generator_verdict${window})`);
 
-const stateOf = (silent: string, window: string): string =>
-  `${codeOf("silent")} * ${silent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${codeOf("sending")} + ${verdict(window)}`;
-const WORST = `(${stateOf(WAS_SILENT, WHOLE_RANGE)} or 0 * ${SEEN})`;
-const GONE = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ end())`)} and on() count(last_over_time(${INFO}[${STALE_AFTER}] @ end())))`;
-const NEW = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ start())`)})`;
-const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
-
-const increaseOf = (series: string): string => `sum by(instance) (increase(${series}[$__range]))`;
+const increaseOf = (series: string): string => `sum by(instance) (increase(${series}${WHOLE_RANGE}))`;
 const STARTED = increaseOf("loadswarm_agent_iterations_total");
 /** The other reasons are limits of the test, which no agent could have done better with. */
 const MISSED = increaseOf(`loadswarm_agent_iterations_dropped_total{reason=~"late|no_connection|refused_target"}`);
 const SENT = `(${STARTED} / (${STARTED} + (${MISSED} or 0 * ${STARTED})))`;
 const MIN_SENT = 0.99;
 
+/** A thread's verdict covers only the second before each push, so `behind` can add what the counters show. */
+const stateOf = (silent: string, window: string, behind = ""): string =>
+  `${codeOf("silent")} * ${silent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${behind}${codeOf("sending")} + ${verdict(window)}`;
+const WORST = `(${stateOf(WAS_SILENT, WHOLE_RANGE, `${codeOf("overloaded")} * (${SENT} < bool ${MIN_SENT} > 0) or `)} or 0 * ${SEEN})`;
+const GONE = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ end())`)} and on() count(last_over_time(${INFO}[${STALE_AFTER}] @ end())))`;
+const NEW = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ start())`)})`;
+const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
+
 const agentCount = (id: number, title: string, description: string, agents: string) =>
-  number(
-    { id, title, description, unit: "locale", colour: "text", limits: [[1, "red"]] },
-    `count(${agents}) or 0 * count(${SEEN})`,
-  );
+  number({ id, title, description, unit: "locale", limits: [[1, "red"]] }, `count(${agents}) or 0 * count(${SEEN})`);
 
 const RATES = `sum by(instance) (rate(loadswarm_agent_iterations_total${W}))`;
 
@@ -95,7 +93,6 @@ export const AGENT_SHARES: Row = {
         description:
           "Agents that started no iteration while others did. They may have refused the run, or it has few VUs.",
         unit: "locale",
-        colour: "text",
         limits: [[1, "orange"]],
       },
       `count(${SEEN} unless ${STARTED} > 0 and on() sum(${STARTED}) > 0) or 0 * count(${SEEN})`,
@@ -143,7 +140,8 @@ export const AGENT_SHARES: Row = {
       { name: "part of the load", expr: `${STARTED} / scalar(sum(${STARTED}))`, unit: "percentunit", widthPx: 135 },
       {
         name: "sent of its share",
-        expr: SENT,
+        // An agent that has crashed or paused does not count what it did not send.
+        expr: `${SENT} unless ${GONE} unless ${withoutQuorum(WHOLE_RANGE)}`,
         unit: "percentunit",
         colour: "red",
         limits: [[MIN_SENT, "text"]],

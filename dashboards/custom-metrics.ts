@@ -1,25 +1,13 @@
-// Builds a panel for each metric that a run has recorded as scripts do. Grafana repeats a panel for each value of a
-// hidden variable, which lists the run's metrics of one type.
+// Builds panels for the metrics that a run has recorded as scripts do. Grafana repeats a panel for each value of the
+// hidden variable `metric`. Each panel has the queries of all four types, of which one has a result.
 
+import { BigValueTextMode } from "@grafana/grafana-foundation-sdk/common";
 import { VariableHide } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Row } from "./frame.ts";
 import { latest, line, number } from "./panels.ts";
+import { withLabel } from "./promql.ts";
 import { F, lastInRange, percentiles, perSecond, SCENARIO, total } from "./run-queries.ts";
 import { choice, queryVariable, type Variable } from "./variables.ts";
-
-/** `names` is a regular expression for the names that the test gave its metrics. */
-export function metricVariable(type: "counter" | "gauge" | "rate" | "trend", names = ".+"): Variable {
-  const [ending, suffix] = {
-    counter: ["_total"],
-    rate: ["_total"],
-    gauge: [""],
-    trend: ["${trend_ending}", "(?:_bucket)?"],
-  }[type];
-  const series = `{__name__=~"loadswarm_${type}_(?:${names})${ending}",${F}}`;
-  return repeatingVariable(type, `label_values(${series}, __name__)`).regex(
-    `/^loadswarm_${type}_(.+?)${suffix ?? ending}$/`,
-  );
-}
 
 export const repeatingVariable = (name: string, query: string) =>
   queryVariable(name, name, query)
@@ -28,24 +16,34 @@ export const repeatingVariable = (name: string, query: string) =>
     .includeAll(true)
     .current({ text: "All", value: "$__all" });
 
-/** A classic histogram has three names. Only one is listed, because a native trend may end in _count or _sum itself. */
-export const trendEndingVariable = (): Variable =>
-  choice("trend_ending", "last_over_time(loadswarm_event_loop_delay_seconds_count[$__range])", "_bucket", ".*");
+/** `names` is a regular expression for the names that the test gave its metrics. */
+export function metricVariables(names = ".+"): Variable[] {
+  const series = `loadswarm_((counter|rate)_(${names})_total|gauge_(${names})|trend_(${names})\${trend_ending})`;
+  const suffix = "(?<!^loadswarm_(?:gauge|trend)_.*)_total|(?<=^loadswarm_trend_.*)_bucket";
+  return [
+    // A classic histogram has three names. Only one is listed, because a native trend may end in _count or _sum itself.
+    choice("trend_ending", "last_over_time(loadswarm_event_loop_delay_seconds_count[$__range])", "_bucket", ".{0}"),
+    repeatingVariable("metric", `label_values({__name__=~"${series}",${F}}, __name__)`).regex(
+      `/^loadswarm_[a-z]+_(.+?)(?:${suffix})?$/`,
+    ),
+  ];
+}
 
-export const customVariables = (): Variable[] => [
-  trendEndingVariable(),
-  ...(["counter", "gauge", "rate", "trend"] as const).map((type) => metricVariable(type)),
-];
-
-export const COUNTER = "loadswarm_counter_${counter}_total";
-export const TREND = "loadswarm_trend_${trend}";
-const GAUGE = latest(`loadswarm_gauge_\${gauge}{${F}${SCENARIO}}`);
-const RATE = "loadswarm_rate_${rate}_total";
-
+/** Without the format, a panel of a run that has no metrics would have the title "All". */
+export const EACH_METRIC = { title: "${metric:raw}", repeat: "metric" };
+export const COUNTER = "loadswarm_counter_${metric}_total";
+export const TREND = "loadswarm_trend_${metric}";
+const GAUGE = latest(`loadswarm_gauge_\${metric}{${F}${SCENARIO}}`);
+const RATE = "loadswarm_rate_${metric}_total";
 const PASSED = `${SCENARIO},result="pass"`;
 
-/** A type that the test does not use still has one panel, which says so. */
-const ofType = (type: string) => ({ repeat: type, noValue: `no ${type}s`, unit: "locale" });
+const FIGURES = {
+  count: total(COUNTER, SCENARIO),
+  latest: lastInRange(`max(${GAUGE})`),
+  "% true": `100 * ${total(RATE, PASSED)} / ${total(RATE, SCENARIO)}`,
+  p95: `histogram_quantile(0.95, sum(rate(${TREND}{${F}${SCENARIO}}[$__range])))`,
+};
+const COMMON = { ...EACH_METRIC, noValue: "The test has no custom metrics", unit: "locale" };
 
 export const CUSTOM_METRICS: Row = {
   title: "Custom metrics",
@@ -53,72 +51,25 @@ export const CUSTOM_METRICS: Row = {
   isCollapsed: true,
   panels: [
     number(
-      { ...ofType("counter"), title: "Counter $counter: count", description: "Sum over all agents in the time range." },
-      total(COUNTER, SCENARIO),
-    ),
-    number(
       {
-        ...ofType("gauge"),
-        title: "Gauge $gauge (latest)",
-        description: "The highest of the agents' last values in the time range.",
+        ...COMMON,
+        description: "Covers all agents and the time range. A gauge shows the highest of the agents' last values.",
       },
-      lastInRange(`max(${GAUGE})`),
-    ),
-    number(
-      {
-        ...ofType("rate"),
-        title: "Rate $rate: overall",
-        description: "Fraction of the added values that were true or not zero.",
-        unit: "percentunit",
-        decimals: 2,
-      },
-      `${total(RATE, PASSED)} / ${total(RATE, SCENARIO)}`,
-    ),
-    number(
-      {
-        ...ofType("trend"),
-        title: "Trend $trend: p95",
-        description: "The unit is that in which the script recorded the values.",
-      },
-      `histogram_quantile(0.95, sum(rate(${TREND}{${F}${SCENARIO}}[$__range])))`,
-    ),
+      Object.entries(FIGURES)
+        .map(([figure, expr]) => withLabel(expr, "figure", figure))
+        .join(" or "),
+      "{{figure}}",
+    ).textMode(BigValueTextMode.ValueAndName),
     line(
       {
-        title: "Counter $counter per second",
-        description: "After a negative amount, an agent's part stays at its highest value.",
-        ...ofType("counter"),
-      },
-      { expr: perSecond(COUNTER, SCENARIO, "scenario"), legend: "{{scenario}}" },
-    ),
-    line(
-      {
-        title: "Gauge $gauge",
-        description: "Each agent reports the latest value that it has set, so the lines show their range.",
-        ...ofType("gauge"),
+        ...COMMON,
+        description:
+          "A gauge shows the range of the agents' latest values, and a trend has the unit in which the script recorded it. After a negative amount, an agent's part of a counter stays at its highest value.",
         isSigned: true,
       },
+      { expr: perSecond(COUNTER, SCENARIO), legend: "per second" },
       ...["min", "avg", "max"].map((name) => ({ expr: `${name}(${GAUGE})`, legend: name })),
-    ),
-    line(
-      {
-        title: "Rate $rate",
-        description: "Fraction of the added values that were true or not zero.",
-        ...ofType("rate"),
-        unit: "percentunit",
-        max: 1,
-      },
-      {
-        expr: `${perSecond(RATE, PASSED, "scenario")} / ${perSecond(RATE, SCENARIO, "scenario")}`,
-        legend: "{{scenario}}",
-      },
-    ),
-    line(
-      {
-        title: "Trend $trend",
-        description: "Percentiles over all agents, in the unit in which the script recorded the values.",
-        ...ofType("trend"),
-        isSigned: true,
-      },
+      { expr: `100 * ${perSecond(RATE, PASSED)} / ${perSecond(RATE, SCENARIO)}`, legend: "% true" },
       ...percentiles(TREND, SCENARIO),
     ),
   ],

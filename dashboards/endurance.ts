@@ -3,12 +3,13 @@
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, number, plannedRate, STALE_AFTER } from "./panels.ts";
 import { DURATION, F, REQUESTS } from "./run-queries.ts";
-import { latencyVariable, textVariable, unfilteredVariable } from "./variables.ts";
+import { hiddenNumber, latencyVariable, unfilteredVariable } from "./variables.ts";
 
-/** The p99 and the iteration rate are each computed over one `$step` of the dashboard. */
-const p99 = `histogram_quantile(0.99, sum(rate(${DURATION}{${F}}[$step])))`;
-const rate = `sum(rate(\${totals}_iterations_total{${F}}[$step]))`;
-const PLANNED = plannedRate(F, "[$step]");
+/** The p99 and the iteration rate are each computed over one step. The time range has 120 of them. */
+const STEP = "${step_seconds}s";
+const p99 = `histogram_quantile(0.99, sum(rate(${DURATION}{${F}}[${STEP}])))`;
+const rate = `sum(rate(\${totals}_iterations_total{${F}}[${STEP}]))`;
+const PLANNED = plannedRate(F, `[${STEP}]`);
 /** Builds a query that has a value only if the run was active at the given offset. */
 const wasRunning = (offset: string) =>
   `sum(last_over_time(\${totals}_target_rate{${F}}[${STALE_AFTER}] offset ${offset}))`;
@@ -16,7 +17,7 @@ const wasRunning = (offset: string) =>
  * Restricts a query to steps that lie entirely within the run. The first and last steps are partial, so they would
  * always appear to fall short of the planned rate.
  */
-const whole = (expr: string) => `(${expr}) and ${wasRunning("$step")} and ${wasRunning(`-${STALE_AFTER}`)}`;
+const whole = (expr: string) => `(${expr}) and ${wasRunning(STEP)} and ${wasRunning(`-${STALE_AFTER}`)}`;
 
 const TARGET: Row = {
   title: "The target",
@@ -40,7 +41,7 @@ const TARGET: Row = {
         limits: [[0.01, "red"]],
       },
       {
-        expr: `(sum(rate(${REQUESTS}{${F},outcome="fail"}[$step])) or vector(0)) / sum(rate(${REQUESTS}{${F}}[$step]))`,
+        expr: `(sum(rate(${REQUESTS}{${F},outcome="fail"}[${STEP}])) or vector(0)) / sum(rate(${REQUESTS}{${F}}[${STEP}]))`,
         legend: "failed",
       },
     ),
@@ -78,13 +79,12 @@ const OFFERED: Row = {
         unit: "locale",
         width: 6,
         height: 8,
-        colour: "text",
         limits: [
           [1, "orange"],
           [10, "red"],
         ],
       },
-      `sum_over_time((${whole(`${PLANNED} > bool 1.02 * ${rate}`)})[$__range:$step])`,
+      `sum_over_time((${whole(`${PLANNED} > bool 1.02 * ${rate}`)})[$__range:${STEP}])`,
     ),
     number(
       {
@@ -94,7 +94,6 @@ const OFFERED: Row = {
         unit: "locale",
         width: 6,
         height: 8,
-        colour: "text",
         limits: [[1, "red"]],
       },
       `ceil(sum(increase(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[$__range])))`,
@@ -119,7 +118,7 @@ const SWARM: Row = {
           "Share changes per step at the agent that had the most. Shares change when agents join, leave or are overloaded.",
         unit: "locale",
       },
-      { expr: `max(increase(loadswarm_swarm_resplits_total[$step]))`, legend: "changes" },
+      { expr: `max(increase(loadswarm_swarm_resplits_total[${STEP}]))`, legend: "changes" },
     ),
     line(
       {
@@ -140,12 +139,12 @@ export const endurance = () =>
     description: "A run of hours or days. Each value covers one step.",
     from: "now-12h",
     refresh: "5m",
-    minStep: "$step",
+    minStep: STEP,
     variables: [
       unfilteredVariable(),
       latencyVariable(),
-      // A step holds four pushes even at an interval of 30 s.
-      textVariable("step", "Step", "2m"),
+      // A step holds at least four pushes.
+      hiddenNumber("step_seconds", "ceil(clamp_min(vector(4 * ${push_seconds}), ${__range_s} / 120))", 360),
     ],
     rows: [TARGET, OFFERED, SWARM],
   });

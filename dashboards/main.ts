@@ -20,7 +20,8 @@ export const DASHBOARDS: Readonly<Record<string, () => Dashboard>> = {
 
 export const fileOf = (name: string): URL => new URL(`json/${name}.json`, import.meta.url);
 
-export const textOf = (dashboard: Dashboard): string => `${JSON.stringify(dashboard, null, 2)}\n`;
+/** With a wider indent, the largest file would not fit into a ConfigMap that `kubectl apply` accepts. */
+export const textOf = (dashboard: Dashboard): string => `${JSON.stringify(dashboard, null, 1)}\n`;
 
 if (import.meta.main)
   for (const [name, build] of Object.entries(DASHBOARDS)) writeFileSync(fileOf(name), textOf(build()));

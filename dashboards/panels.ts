@@ -16,6 +16,7 @@ import * as heatmap from "@grafana/grafana-foundation-sdk/heatmap";
 import * as prometheus from "@grafana/grafana-foundation-sdk/prometheus";
 import * as stat from "@grafana/grafana-foundation-sdk/stat";
 import * as statetimeline from "@grafana/grafana-foundation-sdk/statetimeline";
+import * as table from "@grafana/grafana-foundation-sdk/table";
 import * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
 import * as trend from "@grafana/grafana-foundation-sdk/trend";
 import { withClassicQuantiles } from "./classic-histograms.ts";
@@ -105,7 +106,7 @@ export interface PanelOptions {
    * panels colour their number.
    */
   readonly limits?: Limits;
-  /** The colour below the first limit. The default is green, or that of plain text if there are no limits. */
+  /** The colour below the first limit. The default is that of plain text, because green is for a verdict. */
   readonly colour?: string;
   /** Grafana shows this in place of "No data". */
   readonly noValue?: string;
@@ -148,8 +149,6 @@ export function overElapsedTime(
 ): trend.PanelBuilder {
   const x = "since the start";
   const panel = setUp(new trend.PanelBuilder(), options, [{ expr: elapsed, legend: x }, ...lines], true);
-  for (const target of panel.build().targets as prometheus.Dataquery[])
-    target.format = prometheus.PromQueryFormat.TimeSeries;
   return asGraph(panel, options, lines)
     .withTransformation({ id: "joinByField", options: { byField: "Time", mode: "outer" } })
     .withTransformation({ id: "organize", options: { excludeByName: { Time: true } } })
@@ -171,7 +170,7 @@ function asGraph<P extends timeseries.PanelBuilder | trend.PanelBuilder>(
     // A mean of percentiles would be no percentile.
     .calcs(isTopTen ? ["max"] : []);
   panel.drawStyle(common.GraphDrawStyle.Line);
-  panel.showPoints(common.VisibilityMode.Never);
+  panel.pointSize(2);
   panel.lineWidth(1);
   panel.fillOpacity(isTopTen ? 0 : 8);
   panel.legend(legend);
@@ -246,10 +245,7 @@ export function heat(options: PanelOptions, expr: string, ofRanges: string): hea
     .yAxis(new heatmap.YAxisConfigBuilder().unit(options.unit));
 }
 
-export function thresholdsOf(
-  limits: Limits = [],
-  colour = limits.length === 0 ? "text" : "green",
-): ThresholdsConfigBuilder {
+export function thresholdsOf(limits: Limits = [], colour = "text"): ThresholdsConfigBuilder {
   const steps = [{ value: null, color: colour }, ...limits.map(([value, color]) => ({ value, color }))];
   return new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(steps);
 }
@@ -304,7 +300,10 @@ export function setUp<P extends AnyPanelBuilder>(
     if (hasExemplars === true) target.exemplar(true);
     // In this format Grafana subtracts the cumulative buckets of a classic histogram from each other.
     if (panel instanceof heatmap.PanelBuilder && i === 0) target.format(prometheus.PromQueryFormat.Heatmap);
-    panel.withTarget(isInstant ? target.instant().format(prometheus.PromQueryFormat.Table) : target.range());
+    // A legend names a series, while a table has the labels as its columns.
+    if (isInstant && (legend === "" || panel instanceof table.PanelBuilder))
+      target.format(prometheus.PromQueryFormat.Table);
+    panel.withTarget(isInstant ? target.instant() : target.range());
   });
   return panel;
 }

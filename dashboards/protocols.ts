@@ -3,7 +3,7 @@
 
 import { LEDGER_METRICS } from "../node/plan/syntax/ledger.ts";
 import { GRPC_METRICS, LLM_METRICS, SSE_METRICS, WS_METRICS } from "../node/plan/syntax/thresholds.ts";
-import { COUNTER, metricVariable, repeatingVariable, TREND, trendEndingVariable } from "./custom-metrics.ts";
+import { COUNTER, EACH_METRIC, metricVariables, repeatingVariable, TREND } from "./custom-metrics.ts";
 import { dashboardOf, type Row } from "./frame.ts";
 import { FAILURE_LIMITS, latest, line } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
@@ -19,12 +19,11 @@ const OF_DRIVERS = [
   ...Object.entries({ ...LEDGER_METRICS, ...WS_METRICS, ...SSE_METRICS, ...GRPC_METRICS }),
   ...LLM_METRICS,
 ];
-const namesOf = (type: string): string => OF_DRIVERS.flatMap(([name, own]) => (own === type ? name : [])).join("|");
 
 const operations = (more = ""): string => total(OPERATIONS, PROTOCOL + more, "method");
 
 const EACH_PROTOCOL: Row = {
-  title: "Protocol $protocol",
+  title: "Protocol ${protocol:raw}",
   id: 1,
   repeat: "protocol",
   panels: [
@@ -69,14 +68,11 @@ const EACH_PROTOCOL: Row = {
         expr: `(${operations(FAILED)} or 0 * ${operations()}) / ${operations()}`,
         unit: "percentunit",
         limits: FAILURE_LIMITS,
-        colour: "text",
         widthPx: 80,
       },
     ),
   ],
 };
-
-const NO_STREAMS = "The run has no sessions, streams or subscribers";
 
 const STREAMS: Row = {
   title: "Sessions, streams and messages",
@@ -84,24 +80,14 @@ const STREAMS: Row = {
   panels: [
     line(
       {
-        title: "$counter per second",
-        description: "A counter of the run's summary, over all agents. Tokens are added when their stream ends.",
-        noValue: NO_STREAMS,
-        unit: "suffix:/s",
-        repeat: "counter",
-      },
-      { expr: perSecond(COUNTER), legend: "all agents" },
-    ),
-    line(
-      {
-        title: "$trend",
-        description: "A time of the run's summary, over all agents. A session is counted when it ends.",
-        noValue: NO_STREAMS,
+        ...EACH_METRIC,
+        description: "A metric of the run's summary, over all agents. Sessions and tokens are counted when they end.",
+        noValue: "The run has no sessions, streams or subscribers",
         unit: "ms",
-        repeat: "trend",
       },
+      { expr: perSecond(COUNTER), legend: "per second" },
       ...percentiles(TREND),
-    ),
+    ).overrideByQuery("A", [{ id: "unit", value: "suffix:/s" }]),
   ],
 };
 
@@ -140,6 +126,7 @@ const DELIVERY: Row = {
     ),
     line(
       {
+        id: 20,
         title: "Clock error",
         description: "The agents' clocks may add this much to message_e2e_latency, or take it off.",
         noValue: NO_SUBSCRIBERS,
@@ -160,9 +147,7 @@ export const protocols = () =>
     variables: [
       ...countVariables(F, `${OPERATIONS}{${F}}`),
       repeatingVariable("protocol", `label_values(${OPERATIONS}{${F}}, protocol)`),
-      trendEndingVariable(),
-      metricVariable("counter", namesOf("counter")),
-      metricVariable("trend", namesOf("trend")),
+      ...metricVariables(OF_DRIVERS.map(([name]) => name).join("|")),
     ],
     rows: [EACH_PROTOCOL, STREAMS, DELIVERY],
   });

@@ -20,6 +20,6 @@ export const REQUEST_COLUMNS: readonly Column[] = [
   ...labelColumns("request"),
   { name: "requests", expr: count("") },
   { name: "failed", expr: `${count(FAILED)} or ${ZEROS}` },
-  { name: "failure rate", unit: "percentunit", ratio: ["failed", "requests"], limits: FAILURE_LIMITS, colour: "text" },
+  { name: "failure rate", unit: "percentunit", ratio: ["failed", "requests"], limits: FAILURE_LIMITS },
   ...[0.5, 0.95, 0.99].map((q) => ({ name: `p${q * 100}`, unit: "s", expr: percentile(q) })),
 ];

@@ -50,7 +50,7 @@ const percentile = (id: number, percent: number) =>
 /** Shows 0 only if the run has started iterations in the time range. */
 const troubleCount = (id: number, title: string, description: string, count: string) =>
   number(
-    { id, title, description, unit: "locale", colour: "text", limits: [[1, "orange"]] },
+    { id, title, description, unit: "locale", limits: [[1, "orange"]] },
     `${count} or 0 * count(count_over_time(${RUN_INFO}[$__range]))`,
   );
 
@@ -94,7 +94,6 @@ export const FIRST_SCREEN: Row = {
           "Fraction of the requests in the time range that got no response, or a status that the plan did not expect.",
         unit: "percentunit",
         decimals: 2,
-        colour: "text",
         limits: FAILURE_LIMITS,
       },
       `(${requests(FAILED)} or vector(0)) / (${requests()} > 0)`,

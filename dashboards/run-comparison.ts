@@ -109,7 +109,7 @@ const CHANGE = {
     [0.25, "red"],
   ],
 } as const;
-const FAILURES = { unit: "percentunit", limits: FAILURE_LIMITS, colour: "text" };
+const FAILURES = { unit: "percentunit", limits: FAILURE_LIMITS };
 
 const BY_REQUEST: readonly Column[] = [
   ...labelColumns("request"),

@@ -91,7 +91,6 @@ export const CHECKS: Row = {
         name: "failed",
         unit: "locale",
         expr: `${checks("fail")} or 0 * ${checks("pass")}`,
-        colour: "text",
         limits: [[1, "orange"]],
       },
     ),

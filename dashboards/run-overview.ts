@@ -1,6 +1,6 @@
 // Defines the run overview dashboard, which shows whether one run sent the planned load and how the target responded.
 
-import { CUSTOM_METRICS, customVariables } from "./custom-metrics.ts";
+import { CUSTOM_METRICS, metricVariables } from "./custom-metrics.ts";
 import { dashboardOf, type Row } from "./frame.ts";
 import { heat, latest, line, stacked, topGauges, topTen, W, WHOLE_RANGE } from "./panels.ts";
 import { equals, withMatch } from "./promql.ts";
@@ -105,13 +105,10 @@ const LATENCY_DETAILS: Row = {
       {
         title: "Late starts (p99)",
         description:
-          "Delay from the intended to the actual start of an iteration. Above 2 ms the generator is strained, and an iteration is dropped once it is 1 s late, unless the plan sets lateLimit.",
+          "Delay from the intended to the actual start of an iteration. Above 50 ms the generator is strained, and an iteration is dropped once it is 1 s late, unless the plan sets lateLimit.",
         unit: "s",
         width: 24,
-        limits: [
-          [0.002, "orange"],
-          [0.05, "red"],
-        ],
+        limits: [[0.05, "orange"]],
       },
       {
         expr: `histogram_quantile(0.99, sum(rate(loadswarm_request_start_delay_seconds{${F}${SCENARIO}}${W})))`,
@@ -263,7 +260,7 @@ export const runOverview = () =>
       percentileScopeVariable(),
       latencyVariable(),
       ...countVariables(F, `loadswarm_agent_iterations_total{${F}}`),
-      ...customVariables(),
+      ...metricVariables(),
     ],
     rows: [
       FIRST_SCREEN,

@@ -132,7 +132,6 @@ export const VERDICT_PANELS = [
       title: "Lost agents",
       description: "Agents of this run that crashed or were cut off. The others take over their shares.",
       unit: "locale",
-      colour: "text",
       limits: [[1, "red"]],
     },
     whileKnown(REPORT.figure("lost_agents")),

@@ -58,7 +58,6 @@ const COLUMNS: readonly Column[] = [
     ),
     unit: "percentunit",
     limits: FAILURE_LIMITS,
-    colour: "text",
     widthPx: 80,
   },
   { name: "why", label: "headline" },

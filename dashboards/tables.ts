@@ -4,6 +4,7 @@ import * as common from "@grafana/grafana-foundation-sdk/common";
 import type { DynamicConfigValue, ValueMapping } from "@grafana/grafana-foundation-sdk/dashboard";
 import * as table from "@grafana/grafana-foundation-sdk/table";
 import { type Limits, NAN_AS_DASH, type PanelOptions, refId, setUp, thresholdsOf } from "./panels.ts";
+import { withLabel } from "./promql.ts";
 
 interface Look {
   /** This is the column's title. */
@@ -45,6 +46,10 @@ export const labelColumns = (...labels: readonly string[]): Column[] => labels.m
 
 export function rows(options: TableOptions, ...columns: readonly Column[]): table.PanelBuilder {
   const queries = columns.flatMap((column) => ("expr" in column ? { expr: column.expr, legend: column.name } : []));
+  // Grafana shows `noValue` only for a single query. Several empty ones give a bare header, so the text gets a row.
+  const widest = columns.find((column) => "label" in column && column.widthPx === undefined);
+  if (queries.length > 1 && options.noValue !== undefined && widest !== undefined && "label" in widest)
+    queries.at(-1)!.expr += ` or on() ${withLabel("vector(NaN)", widest.label, options.noValue)}`;
   // Grafana adds the query's letter to the name of a column only if the panel has several queries.
   const fieldOf = (name: string): string => {
     const column = columns.find((one) => one.name === name)!;

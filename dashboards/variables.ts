@@ -3,7 +3,6 @@
 import {
   DatasourceVariableBuilder,
   QueryVariableBuilder,
-  TextBoxVariableBuilder,
   VariableHide,
   VariableRefresh,
   VariableSort,
@@ -13,7 +12,7 @@ import { DATASOURCE, STALE_AFTER } from "./panels.ts";
 import { equals, withLabel } from "./promql.ts";
 import { F, NAMED_DURATION } from "./run-queries.ts";
 
-export type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
+export type Variable = QueryVariableBuilder;
 
 /** Without the value "default", Grafana would select the first data source in its list. */
 export const datasourceVariable = (): DatasourceVariableBuilder =>
@@ -30,10 +29,6 @@ export function queryVariable(name: string, label: string, query: string): Query
     .query({ query, refId: name })
     .refresh(VariableRefresh.OnTimeRangeChanged)
     .sort(VariableSort.AlphabeticalAsc);
-}
-
-export function textVariable(name: string, label: string, value: string): TextBoxVariableBuilder {
-  return new TextBoxVariableBuilder(name).label(label).defaultValue(value);
 }
 
 /** `usual` is the value until the query has run. */

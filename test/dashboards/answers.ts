@@ -11,7 +11,11 @@ import { panelsOf } from "./queries.ts";
 export async function opened(name, store, { run, startedAt }) {
   const dashboard = DASHBOARDS[name]();
   const [fromS, toS] = [Date.parse(startedAt) / 1000 - 5, Date.now() / 1000];
-  const queries = await DashboardQueries.open(dashboard, store, fromS, toS, { run_id: run, base: run, step: "5s" });
+  const queries = await DashboardQueries.open(dashboard, store, fromS, toS, {
+    run_id: run,
+    base: run,
+    step_seconds: "5",
+  });
   const panels = panelsOf(dashboard).filter(({ type }) => type !== "row");
   return { queries, panels, rows: (title) => queries.rows(panels.find((one) => one.title === title)) };
 }
@@ -29,7 +33,7 @@ export async function assertReported(store, summary) {
   const { rows } = await opened("run-overview", store, summary);
   assert.equal((await rows("Verdict"))[0].status, `${word} ${tone}`);
   assert.equal((await rows("Thresholds")).length, summary.thresholds.length);
-  assert.equal((await rows("What happened")).length, summary.timeline?.length ?? 0);
+  assert.equal((await rows("What happened")).filter(({ from }) => from).length, summary.timeline?.length ?? 0);
 }
 
 /** Every query must be accepted. Each panel needs a value, unless it has words for having none. */

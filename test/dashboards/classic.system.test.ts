@@ -20,8 +20,8 @@ const skip = isMissing && process.env["CI"] === undefined ? "promtool is not ins
 const VARIABLES = {
   run_id: "r",
   protocol: "grpc",
-  trend: "t",
-  step: "1m",
+  metric: "t",
+  step_seconds: "60",
   __rate_interval: "20s",
   __range: "5m",
 };

@@ -9,38 +9,28 @@ import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
 import { customMeter } from "../../node/metrics/catalogue/custom.ts";
 import type { Meter } from "../../node/metrics/catalogue/meter.ts";
 import { COMMON_LABELS, METERS } from "../../node/metrics/catalogue/meters.ts";
-import { LEDGER_METRICS } from "../../node/plan/syntax/ledger.ts";
-import { GRPC_METRICS, LLM_METRICS, SSE_METRICS, WS_METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { secondsOf } from "../support/dashboard-queries.ts";
-import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
+import { annotationsOf, HIDDEN, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
-/** These values of the dashboard variables only need to make the queries syntactically valid. */
+/** The values of the variables only need to make the queries valid, so any other variable is 1. */
 const VARIABLES = {
-  run_id: "r",
-  base: "b",
-  counter: "c",
-  gauge: "g",
-  rate: "r",
-  trend: "t",
-  shift: "60",
-  window: "1h",
-  step: "1m",
+  metric: "m",
+  base_named: "loadswarm",
+  run_named: "loadswarm",
+  base_latency: "loadswarm_agent",
+  run_latency: "loadswarm_agent",
   __rate_interval: "20s",
   __range: "5m",
 };
+const variablesOf = ({ templating }) => ({
+  ...Object.fromEntries(templating.list.map(({ name }) => [name, "1"])),
+  ...HIDDEN,
+  __range_s: "1",
+  __from: "1",
+  ...VARIABLES,
+});
 
-/** The metrics of drivers are exported like custom ones. The first four are those that the variables choose. */
-const CUSTOM = Object.entries({
-  c: "counter",
-  g: "gauge",
-  r: "rate",
-  t: "trend",
-  ...LEDGER_METRICS,
-  ...WS_METRICS,
-  ...SSE_METRICS,
-  ...Object.fromEntries(LLM_METRICS),
-  ...GRPC_METRICS,
-} as const).map(([metric, type]) => customMeter(metric, type));
+const CUSTOM = ["counter", "gauge", "rate", "trend"].map((type) => customMeter("m", type));
 const METER = new Map<string, Meter>([...METERS, ...CUSTOM].map((meter) => [meter.name, meter]));
 for (const meter of [...METERS, ...CUSTOM].filter(({ type }) => type === "histogram"))
   METER.set(`${meter.name}_bucket`, { ...meter, labels: [...meter.labels, "le"] });
@@ -61,6 +51,7 @@ it("the query parser reports syntax errors and extracts selectors", () => {
 for (const [name, dashboard] of dashboards) {
   describe(`dashboard ${name}`, () => {
     const panels = panelsOf(dashboard);
+    const variables = variablesOf(dashboard);
     const drawn = panels.filter(({ type }) => type !== "row");
     const queries = [...queriesOf(dashboard), ...annotationsOf(dashboard)];
 
@@ -68,14 +59,9 @@ for (const [name, dashboard] of dashboards) {
       assert.equal(readFileSync(fileOf(name), "utf8"), textOf(dashboard));
     });
 
-    it("the links and the switches of the marks are in view, and each switch names its colour", () => {
-      for (const one of [...dashboard.links, ...dashboard.annotations.list]) assert.ok(!one.placement && !one.hide);
-      for (const { name: label, iconColor } of dashboard.annotations.list) assert.ok(label.endsWith(`(${iconColor})`));
-    });
-
     it("every query is valid PromQL and uses only known variables", () => {
       for (const { panel, expr } of queries) {
-        const resolved = resolve(expr, VARIABLES);
+        const resolved = resolve(expr, variables);
         assert.doesNotMatch(resolved, /\$/, panel);
         assert.deepEqual(parse(resolved).errors, [], `${panel}: ${resolved}`);
       }
@@ -84,15 +70,28 @@ for (const [name, dashboard] of dashboards) {
     it("every query uses only metrics and labels from the catalogue", () => {
       const prefixes = [{}, { totals: "loadswarm", latency: "loadswarm" }, { latency: "loadswarm_merged" }];
       for (const { panel, expr, more } of queries.flatMap((query) => prefixes.map((more) => ({ ...query, more })))) {
-        const { selectors, grouping } = parse(resolve(expr, { ...VARIABLES, ...more }));
+        const { selectors, grouping } = parse(resolve(expr, { ...variables, ...more }));
         const meters = selectors.map(({ metric }) => METER.get(metric));
         selectors.forEach(({ metric, labels }, i) => {
           const meter = meters[i];
           assert.ok(meter !== undefined, `${panel}: ${metric}`);
           for (const label of labels)
-            assert.ok([...COMMON_LABELS, ...meter.labels, "vmrange"].includes(label), `${panel}: ${metric}{${label}}`);
+            // A filter that is set to all also matches a series without its label.
+            assert.ok(
+              [...COMMON_LABELS, ...meter.labels, "vmrange", "scenario", "request"].includes(label),
+              `${panel}: ${metric}{${label}}`,
+            );
         });
-        const known = [...COMMON_LABELS, "vmrange", ...meters.flatMap((meter) => meter!.labels)];
+        const made = [...expr.matchAll(/, "(\w+)", "/g)].map(([, label]) => label);
+        const known = [
+          ...COMMON_LABELS,
+          "vmrange",
+          "state",
+          "result",
+          "headline",
+          ...made,
+          ...meters.flatMap((meter) => meter!.labels),
+        ];
         for (const label of grouping) assert.ok(known.includes(label), `${panel}: by(${label})`);
       }
     });
@@ -101,17 +100,23 @@ for (const [name, dashboard] of dashboards) {
       for (const { panel, expr } of queriesOf(dashboard)) {
         // Maxima, means and sums over a window are about the past, in which a crashed agent has its place.
         const latest = expr.replace(/(max|avg|sum|count)_over_time\([^()]*\](?: @ end\(\))?\)/g, "vector(1)");
-        for (const { metric, window } of parse(resolve(latest, VARIABLES)).selectors)
-          // The time of publication only selects the agents of such a window.
-          if (METER.get(metric)!.type === "gauge" && metric !== "loadswarm_run_publish_time_seconds")
+        // An agent counts as silent if Prometheus still has its last value, and it has not pushed lately.
+        if (/loadswarm_agent_info\) unless/.test(expr)) continue;
+        for (const { metric, window } of parse(resolve(latest, variables)).selectors)
+          // Reports and the final figures of a run outlast their agents.
+          if (
+            METER.get(metric)!.type === "gauge" &&
+            !/_(report|final)_|_time_seconds$/.test(metric) &&
+            !/^(5m|30d|1s|1m)$/.test(window)
+          )
             assert.equal(window, "15s", `${panel}: ${metric}`);
       }
     });
 
-    it("run metrics are filtered by run_id, except on the swarm health dashboard", () => {
-      if (name === "swarm-health") return;
+    it("run metrics are filtered by run_id, except on the dashboards of all runs", () => {
+      if (name === "swarm-health" || name === "runs") return;
       for (const { panel, expr } of queries) {
-        for (const { metric, labels } of parse(resolve(expr, VARIABLES)).selectors) {
+        for (const { metric, labels } of parse(resolve(expr, variables)).selectors) {
           if (METER.get(metric)!.labels.includes("run_id")) assert.ok(labels.includes("run_id"), `${panel}: ${metric}`);
         }
       }
@@ -133,7 +138,7 @@ for (const [name, dashboard] of dashboards) {
 
     it("every query has an interval, from which Grafana takes the window of its rates", () => {
       for (const { title, targets } of drawn)
-        for (const { interval } of targets) assert.match(resolve(interval, VARIABLES), /^(5s|1m)$/, title);
+        for (const { interval } of targets) assert.match(resolve(interval, variables), /^[15]s$/, title);
     });
 
     it("every panel has thresholds, because Grafana's default is red from 80", () => {
@@ -142,7 +147,7 @@ for (const [name, dashboard] of dashboards) {
     });
 
     it("in a large swarm, no open graph reads a series for each request or thread of each agent", () => {
-      const large = { ...VARIABLES, named: "none", latency: "loadswarm_merged" };
+      const large = { ...variables, named: "none", latency: "loadswarm_merged" };
       for (const { title, targets } of dashboard.panels.filter(({ type }) => /timeseries|heatmap/.test(type))) {
         for (const { metric } of targets.flatMap(({ expr }) => parse(resolve(expr, large)).selectors)) {
           if (!/^(none_|loadswarm_swarm_|loadswarm_delivery_)/.test(metric))
@@ -155,47 +160,25 @@ for (const [name, dashboard] of dashboards) {
       assert.ok(secondsOf(dashboard.refresh) >= 30);
     });
 
-    it("no table has a column named Value", () => {
-      for (const { title, targets, transformations } of drawn.filter(({ type }) => type === "table")) {
-        const { renameByName } = transformations.find(({ id }) => id === "organize").options;
-        for (const { refId } of targets)
-          assert.ok(renameByName[targets.length > 1 ? `Value #${refId}` : "Value"], title);
-      }
-    });
-
     it("no graph has a line for each of 3,000 agents", () => {
       for (const { title, targets = [] } of drawn)
         for (const { expr, legendFormat = "" } of targets)
           if (/\{\{(instance|node)\}\}/.test(legendFormat)) assert.match(expr, / and topk\(10, .* @ end\(\)/, title);
     });
 
-    it("every number and table follows the time range, or says in its title that it does not", () => {
-      for (const { title, targets } of drawn) {
-        for (const { expr, legendFormat } of targets.filter(({ instant }) => instant)) {
-          if (/\((latest|since start)\)$/.test(title) || legendFormat.endsWith("(since start)")) continue;
-          assert.match(expr, /\[\$__range[\]:]/, title);
-          // The value of a counter includes what happened before the range, unless that is subtracted.
-          for (const [, counter] of expr.matchAll(/(?:last|max)_over_time\(([\w${}]+_total)\{/g))
-            assert.ok(
-              expr.split(counter).some((rest) => /^\{[^\]]*\] offset \$__range/.test(rest)),
-              title,
-            );
-        }
-      }
-    });
-
     it("no number is abbreviated with the unit short", () => assert.doesNotMatch(textOf(dashboard), /"short"/));
 
-    it("selects the default data source, and links to the others with the run and the time range", () => {
-      const variables = new Map(dashboard.templating.list.map((one) => [one.name, one]));
-      assert.deepEqual(variables.get("datasource").current, { text: "default", value: "default" });
-      assert.equal(variables.get("run_id").skipUrlSync, false);
-      for (const { name, hide, skipUrlSync } of variables.values())
-        assert.ok(!hide || skipUrlSync || name === "run_id");
-      assert.deepEqual(
-        new Set(dashboard.links.filter((link) => link.keepTime && link.includeVars).map(({ url }) => url)),
-        new Set(dashboards.filter(([other]) => other !== name).map(([, { uid }]) => `/d/${uid}`)),
-      );
+    it("selects the default data source, and keeps hidden variables out of links", () => {
+      assert.deepEqual(dashboard.templating.list[0].current, { text: "default", value: "default" });
+      for (const { hide, skipUrlSync } of dashboard.templating.list) assert.equal(Boolean(skipUrlSync), Boolean(hide));
+    });
+
+    it("a new time range does not fill the menu of runs again, which would replace the chosen run", () => {
+      for (const one of dashboard.templating.list) if (/^(run_id|base)$/.test(one.name)) assert.equal(one.refresh, 1);
+    });
+
+    it("fits into the annotation in which kubectl apply keeps a copy of its ConfigMap", () => {
+      assert.ok(JSON.stringify(textOf(dashboard)).length < 235_000);
     });
 
     it("no two panels share an id or overlap", () => {
@@ -231,8 +214,8 @@ it("every dashboard becomes a ConfigMap that Grafana finds", () => {
 it("released dashboards and panels keep the uids and ids by which links refer to them", () => {
   for (const [name, uid, lastId, lastTitle] of [
     ["run-overview", "loadswarm-run", 29, "Checks"],
-    ["swarm-health", "loadswarm-swarm", 31, "Agents (latest)"],
-    ["run-comparison", "loadswarm-compare", 7, "Both runs"],
+    ["swarm-health", "loadswarm-swarm", 31, "Each agent"],
+    ["run-comparison", "loadswarm-compare", 7, "By request"],
     ["endurance", "loadswarm-endurance", 14, "Agents"],
   ] as const) {
     const dashboard = DASHBOARDS[name]!();
@@ -241,19 +224,21 @@ it("released dashboards and panels keep the uids and ids by which links refer to
   }
 });
 
-it("the first 1,000 pixels of the run overview show load, latency, failures and agents, and the endpoints follow", () => {
-  // Grafana's header and variables take about 150 pixels, and a row of its grid takes 38.
-  const isOnScreen = ({ gridPos: { y, h } }) => 150 + 38 * (y + h) <= 1000;
-  const { panels } = DASHBOARDS["run-overview"]();
-  const graphs = panels.filter((one) => isOnScreen(one) && one.type === "timeseries").map(({ title }) => title);
+it("the first 1,000 pixels of the run overview have its answers", () => {
+  // In Grafana 12.2.1 the header and two rows of controls take 185 pixels, and a row of the grid takes 38.
+  const isOnScreen = ({ gridPos: { y, h } }) => 185 + 38 * (y + h) <= 1000;
+  const titles = DASHBOARDS["run-overview"]()
+    .panels.filter(isOnScreen)
+    .map(({ title }) => title);
   for (const title of [
-    "Iterations per second: planned and started",
+    "Verdict",
+    "What happened",
+    "Thresholds",
+    "Load: iterations per second",
     "Request duration",
-    "Failed requests",
-    "Agents in the run",
+    "Responses by status",
   ])
-    assert.ok(graphs.includes(title), title);
-  assert.equal(panels.find((one) => !isOnScreen(one)).title, "Endpoints");
+    assert.ok(titles.includes(title), title);
 });
 
 it("every dashboard has a unique uid", () => {

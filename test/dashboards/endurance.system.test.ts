@@ -19,7 +19,7 @@ const skip =
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-endurance-"));
 after(() => rmSync(folder, { recursive: true }));
 
-const VARIABLES = { run_id: "r", step: "1m", window: "1h", __range: "20m" };
+const VARIABLES = { run_id: "r", step_seconds: "60", __range: "20m" };
 /** The interval between an agent's pushes, in seconds. */
 const PUSH_S = 5;
 const RATE = 100;

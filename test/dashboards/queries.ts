@@ -53,7 +53,7 @@ export const OF_FEATURES =
   /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
 
 /** The hidden variables have these values for a small swarm of today's agents that push every five seconds. */
-const HIDDEN = {
+export const HIDDEN = {
   push_seconds: "5",
   stale_seconds: "15",
   totals: "loadswarm_agent",

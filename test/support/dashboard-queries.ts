@@ -79,11 +79,11 @@ export class DashboardQueries {
   ): Promise<DashboardQueries> {
     const view = new DashboardQueries(dashboard, prometheus, fromS, toS);
     for (const variable of (dashboard.templating.list ?? []) as unknown as Variable[]) {
-      const { name, type, query } = variable;
+      const { name, type } = variable;
       if (type === "query") view.choices[name] = await view.#choicesOf(variable);
       const choices = view.choices[name] ?? [];
       const selected = variable.includeAll && choices.length > 1 ? `(${choices.join("|")})` : (choices[0] ?? "");
-      view.values[name] = chosen[name] ?? variable.allValue ?? (type === "textbox" ? String(query) : selected);
+      view.values[name] = chosen[name] ?? variable.allValue ?? selected;
     }
     return view;
   }

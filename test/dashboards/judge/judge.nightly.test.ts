@@ -96,7 +96,7 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
     );
     const clock = (seconds) => new Date(Date.parse(summary.startedAt) + 1000 * seconds).toISOString().slice(11, 19);
     assert.deepEqual(
-      (await page.table("What happened")).map(({ from, what }) => [from, what]),
+      (await page.table("What happened")).filter(({ side }) => side).map(({ from, what }) => [from, what]),
       timeline.map((period) => [clock(period.atSeconds), periodText(period, summary)]),
     );
     await assertWhole(page);
@@ -301,7 +301,7 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
 
   it("every dashboard opens whole in the light theme too", async () => {
     for (const uid of ["runs", "run", "compare", "swarm", "endurance"]) {
-      await using page = await grafana.open(`${on(uid, runs.outage)}&theme=light&var-step=20s`);
+      await using page = await grafana.open(`${on(uid, runs.outage)}&theme=light`);
       await assertWhole(page);
     }
   });

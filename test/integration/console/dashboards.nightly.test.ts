@@ -192,14 +192,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   /** Grafana repeats a panel for each value of a variable. A test chooses the one that it looks at. */
-  const chosen = {
-    counter: "orders",
-    gauge: "depth",
-    rate: "hits",
-    trend: "profit",
-    trend_ending: ".*",
-    protocol: "mqtt",
-  };
+  const chosen = { metric: "orders", protocol: "mqtt" };
 
   function queryOf(run: string, expr: string, window = "5s"): string {
     return resolve(expr, { ...chosen, run_id: runs[run].summary.run, __rate_interval: window, __range: "5m" });
@@ -232,16 +225,20 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   /** A rate over a window that holds the whole run, multiplied by that window, is the total plus what Prometheus extrapolates. */
   async function assertTotal(run: string, counter: string, expected: number): Promise<void> {
     assert.ok(expected > 0, counter);
-    assert.ok((await choicesOf("protocols", run)).counter.includes(counter), counter);
-    const expr = queryOf(run, exprOf("$counter per second", "").replace("${counter}", counter), "5m");
+    assert.ok((await choicesOf("protocols", run)).metric.includes(counter), counter);
+    const expr = queryOf(run, ofProtocols("per second").replace("${metric}", counter), "5m");
     assertNear(300 * (await prometheus.number(expr, Date.now() / 1000 + 5)), expected, 0.2);
   }
 
   async function medianOf(run: string, trend: string): Promise<number> {
-    assert.ok((await choicesOf("protocols", run)).trend.includes(trend), trend);
-    return prometheus.number(queryOf(run, exprOf("$trend", "p50").replaceAll("${trend}", trend), "5m"));
+    assert.ok((await choicesOf("protocols", run)).metric.includes(trend), trend);
+    return prometheus.number(queryOf(run, ofProtocols("p50").replaceAll("${metric}", trend), "5m"));
   }
 
+  const ofProtocols = (legend) =>
+    panelsOf(DASHBOARDS.protocols())
+      .find(({ repeat }) => repeat === "metric")
+      .targets.find(({ legendFormat }) => legendFormat === legend).expr;
   const choicesOf = async (name, run) => (await opened(name, prometheus, runs[run].summary)).queries.choices;
 
   function assertNear(value: number, expected: number, tolerance = 0.05): void {
@@ -322,17 +319,21 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   it("the variables offer a script's custom metrics, and the panels show their values", async () => {
-    const choices = await choicesOf("run-overview", "script");
-    for (const [type, name] of Object.entries({ counter: "orders", gauge: "depth", rate: "hits", trend: "profit" })) {
-      assert.deepEqual(
-        choices[type].filter((one) => !/^(grpc|sse|llm)_/.test(one)),
-        [name],
-      );
+    const { metric: names } = await choicesOf("run-overview", "script");
+    assert.deepEqual(
+      names.filter((one) => !/^(grpc|sse|llm)_/.test(one)),
+      ["depth", "hits", "orders", "profit"],
+    );
+    const figures = {};
+    for (const name of names) {
+      chosen.metric = name;
+      figures[name] = await final("script", "${metric:raw}");
     }
-    assert.equal(await number("script", "Counter $counter: count"), 3 * streams);
-    assert.equal(await number("script", "Gauge $gauge (latest)"), -7);
-    assert.equal(await number("script", "Rate $rate: overall"), 0.75);
-    assertNear(await number("script", "Trend $trend: p95"), 250);
+    assert.deepEqual(
+      [figures.orders, figures.depth, figures.hits],
+      [{ count: 3 * streams }, { latest: -7 }, { "% true": 75 }],
+    );
+    assertNear(figures.profit.p95, 250);
     assert.equal(await number("script", "Failed checks"), streams);
   });
 
@@ -354,7 +355,8 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   it("every query that needs more than a plain HTTP plan has a value in one of the runs", async () => {
     for (const { panel, expr } of dashboards.flatMap(queriesOf).filter((one) => OF_FEATURES.test(one.expr))) {
       if (expr.includes(`outcome="fail"`) && !expr.includes(" or 0 ")) continue;
-      const lines = await Promise.all(["full", "script"].map((run) => graph(run, expr)));
+      const forms = ["orders", "depth", "hits", "profit"].map((name) => expr.replaceAll("${metric}", name));
+      const lines = await Promise.all([graph("full", expr), ...forms.map((form) => graph("script", form))]);
       assert.ok(lines.flatMap(Object.values).flat().some(Number.isFinite), `${panel}: nothing for ${expr}`);
     }
   });
