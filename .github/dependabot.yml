@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: [/, /docs/.vitepress, /test/dashboards/grafana]
+    directories: [/, /docs/.vitepress]
     schedule: { interval: weekly }
     groups:
       # Mixed versions of these packages would be installed twice, or would not work together.

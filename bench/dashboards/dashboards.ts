@@ -17,6 +17,7 @@ import { type Sample, sampleAgents } from "./sample.ts";
 
 /** Each dashboard is opened on this time range. Without a bound of its own, it must load before it refreshes. */
 const PAGES = [
+  { name: "runs", range: "15m", maxCpuSeconds: 3 },
   { name: "run-overview", range: "15m", maxCpuSeconds: 3 },
   { name: "swarm-health", range: "15m", maxCpuSeconds: 3 },
   { name: "endurance", range: "4h", maxCpuSeconds: 10 },

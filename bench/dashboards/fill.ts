@@ -1,6 +1,7 @@
 // Fills a Prometheus with the history of many agents, which it makes by continuing the series of a real one.
 
 import { Writer } from "protobufjs/minimal.js";
+import { REPORT_METERS } from "../../node/metrics/catalogue/report-meters.ts";
 import type { NativeHistogram } from "../../node/metrics/histograms/native.ts";
 import { BYTES, tag, writePoints } from "../../node/outputs/remote-write/encode-point.ts";
 import { V1_FIELDS } from "../../node/outputs/remote-write/encode-v1.ts";
@@ -54,10 +55,13 @@ function encodedPoints({ metric, value, histogram }: Result, toS: number, second
     const atMs = 1000 * (toS - seconds + i * PUSH_SECONDS);
     if (histogram !== undefined) return { atMs, value: multiplied(histogram[1], factor) };
     const number = Number(value![1]);
+    // The report is that of a run which has filled the last quarter of an hour.
+    if (metric["__name__"] === REPORT_METERS.time.name)
+      return { atMs, value: metric["edge"] === "to" ? toS : toS - 900 };
     const isWhole = Number.isInteger(number);
     if (COUNTER.test(metric["__name__"]!))
       return { atMs, value: isWhole ? Math.round(number * factor) : number * factor };
-    const isConstant = isWhole || metric["__name__"]!.endsWith("_time_seconds");
+    const isConstant = isWhole || /_time_seconds$|_report_/.test(metric["__name__"]!);
     return { atMs, value: isConstant ? number : number * (1 + Math.random() / 100) };
   });
   const writer = Writer.create();

@@ -19,7 +19,7 @@ const STEPS = { browse: 7, search: 7, order: 6 };
 /** Each request of an agent gets 400 responses. Its histogram has more gaps than in a long run, and costs more to add up. */
 export const SAMPLE_SECONDS = sized(10, 3);
 const RATE_PER_AGENT = 40;
-const FOR_ALL = /^loadswarm_(threshold_|swarm_request|merged_)/;
+const FOR_ALL = /^loadswarm_(report_|threshold_|swarm_request|merged_)/;
 
 function planOf(target: string, rate: number): string {
   const scenarios = Object.entries(STEPS).map(([name, length]) => {

@@ -52,6 +52,7 @@ const NIGHTLY_GROUPS = {
   "failing-target-descriptors-scripts": /^test\/integration\/failing-target\/descriptors-scripts/,
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,
+  grafana: /^test\/dashboards\/judge\//,
   bench: /^test\/bench\//,
   others: /^/,
 };

@@ -29,6 +29,8 @@ spec:
           env:
             - name: GF_AUTH_ANONYMOUS_ENABLED
               value: "true"
+            - name: GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH
+              value: /var/lib/grafana-dashboards/runs.json
             - name: GF_ANALYTICS_REPORTING_ENABLED
               value: "false"
             - name: GF_ANALYTICS_CHECK_FOR_UPDATES
@@ -77,6 +79,8 @@ spec:
         - name: dashboards
           projected:
             sources:
+              - configMap:
+                  name: loadswarm-dashboard-runs
               - configMap:
                   name: loadswarm-dashboard-run-overview
               - configMap:
