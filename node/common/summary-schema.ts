@@ -536,6 +536,8 @@ export const SUMMARY = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
   plan: v.string(),
+  /** The name that the user has given this run with `--label`. */
+  label: optional(v.string()),
   state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
   /** Present while the run waits for its files, runs its setup, or has only its teardown or its last queries left. */
   phase: optional(v.picklist(["files", "setup", "teardown", "queries"])),
