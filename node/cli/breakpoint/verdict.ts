@@ -34,6 +34,7 @@ const MAX_FAILED_FRACTION = 0.01;
 const MAX_UTILISATION = 0.8;
 /** Observed series are compared with a step of at most this part of the failing load, before the target began to queue. */
 const MAX_CALM_FRACTION = 0.7;
+const MAX_ENDPOINTS = 100;
 /** Too few VUs can cross a threshold on these metrics, however well the target does. */
 const OF_VUS: ReadonlySet<string> = new Set([
   "dropped_iterations",
@@ -43,14 +44,22 @@ const OF_VUS: ReadonlySet<string> = new Set([
   "vus_max",
 ]);
 
+/** The unit of a search's loads. Without one, they are iterations per second. */
+export type Unit = "users" | "factor";
+
+/** `precision` means that the search has found the limit closely enough. */
+export type Ending = "precision" | "max-steps" | "max-load" | "min-load" | "interrupted" | "error";
+
 export interface Step extends Tried, Pick<Summary, "observed"> {
-  /** Set for a locustfile. `rate` is then a number of users, and `achievedRate` is in requests per second. */
-  readonly unit?: "users";
+  /** If set, `rate` is a number of users or a multiple of the test's load, and `achievedRate` is in requests per second. */
+  readonly unit?: Unit;
   readonly run: string;
   /** The iterations per second that were started. */
   readonly achievedRate: number;
   readonly requests: number;
   readonly requestsPerSecond: number;
+  /** The busiest endpoints by name. `p95` is in milliseconds. */
+  readonly endpoints?: Readonly<Record<string, { requests: number; failed: number; p95: number }>>;
   /** More agents than this would have no VUs to run. */
   readonly maxAgents?: number;
   /** Requests without a response count as failed. */
@@ -72,8 +81,10 @@ export interface Step extends Tried, Pick<Summary, "observed"> {
 export interface Breakpoint extends Bounds {
   readonly schema: "loadswarm.breakpoint/1";
   readonly plan: string;
-  /** If set, `sustainedRate`, `firstFailingRate` and `maxRate` are numbers of users. */
-  readonly unit?: "users";
+  readonly label?: string;
+  /** The unit of `sustainedRate`, `firstFailingRate`, `range` and `maxRate`. */
+  readonly unit?: Unit;
+  readonly endedBy?: Ending;
   /** Null if the search was interrupted before any step failed. */
   readonly limitedBy: "target" | "generator" | "max-vus" | "max-rate" | null;
   /** True if both rates gave their result twice, and neither another step nor a busy machine casts doubt on them. */
@@ -112,6 +123,7 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
     servedRate: achievedRate * (1 - failedFraction),
     requests,
     requestsPerSecond: seconds > 0 ? requests / seconds : 0,
+    endpoints: busiestOf(summary),
     ...(sharedPauses(summary) > 0 && { sharedPauses: sharedPauses(summary) }),
     ...(Number.isFinite(maxUsefulAgents(summary)) && { maxAgents: maxUsefulAgents(summary) }),
     failedFraction,
@@ -121,6 +133,15 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
     agents: peakAgents(summary),
     run: summary.run,
   };
+}
+
+function busiestOf(summary: Summary): NonNullable<Step["endpoints"]> {
+  const rows = Object.entries(endpointsOf(summary)).sort(([, a], [, b]) => b.requests - a.requests);
+  return Object.fromEntries(
+    rows
+      .slice(0, MAX_ENDPOINTS)
+      .map(([name, { requests, failed, duration }]) => [name, { requests, failed, p95: duration["p(95)"] }]),
+  );
 }
 
 /**
