@@ -13,6 +13,7 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
+import { requestOfPlan } from "../plan/url-test.ts";
 import { withGrafanaLink } from "../summary/grafana-link.ts";
 import { withOutcome } from "../summary/judging/judge.ts";
 import { withoutTables } from "../summary/live-tables.ts";
@@ -234,6 +235,7 @@ export class Results {
         ...this.waitingOf(run.spec.id),
         ...leftOutOf(run, this.#shell.machine, now),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
+        ...requestOfPlan(run.spec.plan),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
       },
       run.spec.publishedAtMs,

@@ -21,6 +21,7 @@ export interface RunView {
   readonly awaitsUpgradeOf?: string[];
   /** The first of the summary's `targets`. A script has one here only once it has ended. */
   readonly target?: string;
+  readonly request?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */
   readonly otherSwarm?: true;
   /** The names of the members that have no share of the active run, because they refuse it or are not ready. */

@@ -75,6 +75,7 @@ const LISTED_RUN = {
   factor: NUMBER,
   owner: { ...TEXT, description: "Who has published the run, if that is known" },
   target: { ...TEXT, description: "Its first target; that of a script is present once the run has ended" },
+  request: { ...TEXT, description: "The method and path, if its test is a bare URL" },
   leftOut: { ...list(TEXT), description: "The members that refuse the active run, or are not ready for it" },
   verdict: { ...TEXT, description: "This field and the next five are present once the final summary is known" },
   outcome: shape("How the run went, in words", { text: TEXT, tone: TEXT }),

@@ -10,6 +10,7 @@ import { html, type Markup } from "../summary/markup.ts";
 import { waitingText } from "../summary/queued.ts";
 import { bad, table } from "../summary/rendering/page-parts.ts";
 import { summaryPage } from "../summary/rendering/page.ts";
+import { runName } from "../summary/run-name.ts";
 import { assets } from "./console/assets.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
@@ -99,10 +100,10 @@ function overview(agent: Agent): Markup[] {
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
   const runRows = runs
     .slice(0, MAX_ROWS)
-    .map(({ run, plan, state, startsAt, ...waiting }) => [
+    .map(({ run, state, startsAt, ...rest }) => [
       html`<a href="/api/v1/runs/${encodeURIComponent(run)}/report.html">${run}</a>`,
-      plan,
-      waitingText(waiting) ?? state,
+      runName(rest),
+      waitingText(rest) ?? state,
       startsAt ?? "-",
     ]);
   // Unreachable members come first, so that a long table cannot cut them off.

@@ -255,7 +255,13 @@ export const REGRESSION = v.object({
 });
 
 /** `isChance` is true if the change is within the noise, and null if the figure has too few samples to say. */
-export const CHANGE = v.object({ ...REGRESSION.entries, isWorse: v.boolean(), isChance: v.nullable(v.boolean()) });
+export const CHANGE = v.object({
+  ...REGRESSION.entries,
+  isWorse: v.boolean(),
+  isChance: v.nullable(v.boolean()),
+  /** The lowest and highest value that `after` may have without noise. It includes `before` if `isChance` is true. */
+  range: optional(v.tuple([v.number(), v.number()])),
+});
 
 /** With `isRate`, the series is a counter, and its values are per second. A point is a time in seconds and a value. */
 const observedSeries = { name: v.string(), isRate: flag, points: optional(v.array(v.tuple([v.number(), v.number()]))) };
@@ -576,6 +582,8 @@ export const SUMMARY = v.object({
   endsWithinSeconds: optional(amount),
   /** The origins that the plan sends load to. For a script, these are up to 20 of those that it has used so far. */
   targets: optional(v.array(v.string())),
+  /** The method and path, as in `GET /search`, if the test is a bare URL. */
+  request: optional(v.string()),
   /**
    * `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. Only summaries of 0.7 have
    * `withoutTokens`. Each is absent if there were none.

@@ -104,7 +104,7 @@ function View({ route: [view, first, second], status }: { route: readonly string
     return first ? <Run run={first} tab={second} status={status} /> : <Runs grafanaHome={status.grafanaHome} />;
   if (view === "new") return <Start tab={first} status={status} />;
   if (view === "compare" && first && second) return <Compare runs={[first, second]} />;
-  if (view === "trend" && first) return <Trend plan={first} />;
+  if (view === "trend" && first) return <Trend test={first} />;
   return view === "swarm" ? <Swarm /> : <Home status={status} />;
 }
 

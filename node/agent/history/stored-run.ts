@@ -10,6 +10,7 @@ import { withOutcome } from "../../summary/judging/judge.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { checkedSummary, DAMAGED_BASELINE } from "../../summary/read.ts";
+import { requestOf } from "../../summary/run-name.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { upgraded } from "../../summary/upgrade.ts";
 import { targetOf } from "../run-view.ts";
@@ -74,6 +75,7 @@ export const ENTRY = v.object({
     factor: v.number(),
     owner: v.exactOptional(v.string()),
     target: v.exactOptional(v.string()),
+    request: v.exactOptional(v.string()),
     verdict: v.picklist(["pass", "fail", "none"]),
     outcome: v.object({ text: v.string(), tone: v.picklist(["good", "warn", "bad", ""]) }),
     durationSeconds: v.number(),
@@ -137,6 +139,7 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
     factor: changes?.at(-1)?.factor ?? 1,
     ...(summary.owner !== undefined && { owner: summary.owner }),
     ...targetOf(summary.targets?.map((target) => target.slice(0, MAX_ID_LENGTH))),
+    ...(requestOf(summary) !== null && { request: requestOf(summary)!.slice(0, MAX_ID_LENGTH) }),
     verdict,
     outcome: outcomeOf(summary),
     durationSeconds,

@@ -10,6 +10,7 @@ import { printable } from "../../common/printable.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { waitingText } from "../../summary/queued.ts";
+import { runName } from "../../summary/run-name.ts";
 import { allSwarms, askAll, joined, swarmText } from "../follow/all-swarms.ts";
 import type { Invocation } from "../invocation.ts";
 import { checksText } from "../output/checks-text.ts";
@@ -79,23 +80,21 @@ function print(swarm: MembersResponse & { checks?: Checked }, runs: readonly Run
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
-    const rows = listed.map(
-      ({ run, plan, state, startsAt, factor, outcome, otherSwarm, owner, target, ...waiting }) => [
-        run,
-        plan,
-        otherSwarm
-          ? `${state} in the other swarm`
-          : state === "running" && swarm.quorum === false
-            ? "running, no quorum"
-            : (waitingText(waiting) ?? state),
-        startsAt ?? "-",
-        factor === 1 ? "-" : `${factor} x`,
-        target ?? "-",
-        owner ?? "-",
-        outcome?.text ?? "-",
-      ],
-    );
-    io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "TARGET", "OWNER", "OUTCOME"], rows));
+    const rows = listed.map(({ run, state, startsAt, factor, outcome, otherSwarm, owner, target, ...rest }) => [
+      run,
+      runName(rest),
+      otherSwarm
+        ? `${state} in the other swarm`
+        : state === "running" && swarm.quorum === false
+          ? "running, no quorum"
+          : (waitingText(rest) ?? state),
+      startsAt ?? "-",
+      factor === 1 ? "-" : `${factor} x`,
+      target ?? "-",
+      owner ?? "-",
+      outcome?.text ?? "-",
+    ]);
+    io.stdout.write(textTable(["RUN", "NAME", "STATE", "STARTS", "SCALED", "TARGET", "OWNER", "OUTCOME"], rows));
     if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
   }
 }

@@ -19,6 +19,7 @@ import { drawHappenings, drawNotes } from "../../summary/rendering/notes.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
 import { selectZones } from "../../summary/rendering/zones.ts";
+import { runName } from "../../summary/run-name.ts";
 import { rowName } from "../../summary/selection.ts";
 import { withSameCause } from "../../summary/shared-causes.ts";
 import { hasEnded, hasSequence, isFailing } from "../../summary/state.ts";
@@ -52,7 +53,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   if (value?.tablesAtSeconds === undefined) whole.current = value;
   const summary = useMemo(() => value && withTablesOf(whole.current, value), [value]);
   const earlier = useEarlier(whole.current);
-  useTitle(summary === null ? run : `${summary.plan}: ${outcomeOf(summary).text}`);
+  useTitle(summary === null ? run : `${runName(summary)}: ${outcomeOf(summary).text}`);
   if (summary === null) return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
   const failuresLink = tab === "failures" ? null : linkTo("runs", run, "failures");
   const account = <Account summary={summary} failuresLink={failuresLink} />;
@@ -161,7 +162,7 @@ function Title({ summary, isKnown }: { summary: Summary; isKnown: boolean }): VN
   const isLive = !hasEnded(summary) && tone === "";
   return (
     <h1>
-      {summary.plan}{" "}
+      {runName(summary)}{" "}
       {isLive && isPaused(summary) ? (
         <Badge text="paused" tone="warn" />
       ) : (

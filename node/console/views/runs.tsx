@@ -2,11 +2,13 @@
 
 import { h, type VNode } from "preact";
 import { useState } from "preact/hooks";
+import { printable } from "../../common/printable.ts";
 import type { Queued } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
 import type { Outcome } from "../../summary/judging/outcome.ts";
 import { waitingText } from "../../summary/queued.ts";
 import { drawGrafanaLink } from "../../summary/rendering/grafana.ts";
+import { runName, testName } from "../../summary/run-name.ts";
 import { clock, dateText } from "../../summary/words.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";
@@ -24,6 +26,8 @@ export interface RunEntry {
   readonly queued?: Queued;
   readonly awaitsUpgradeOf?: string[];
   readonly target?: string;
+  readonly request?: string;
+  readonly label?: string;
   readonly outcome?: Outcome;
   readonly durationSeconds?: number;
   readonly requests?: number;
@@ -39,12 +43,23 @@ export const isActive = ({ state }: RunEntry): boolean => state === "scheduled" 
 const outcomeText = (entry: RunEntry): string =>
   isActive(entry) && entry.factor === 0 ? "paused" : (entry.outcome?.text ?? waitingText(entry) ?? entry.state);
 
+export function RunLink({ run, name }: { run: string; name: string }): VNode {
+  return (
+    <>
+      <div>{printable(name)}</div>
+      <a href={linkTo("runs", run)}>
+        <small>{run}</small>
+      </a>
+    </>
+  );
+}
+
 const COLUMNS: Column<RunEntry>[] = [
   {
     title: "Run",
     kind: "wide",
-    value: ({ run }) => run,
-    cell: ({ run }) => <a href={linkTo("runs", run)}>{run}</a>,
+    value: (entry) => `${runName(entry)} ${entry.run}`,
+    cell: (entry) => <RunLink run={entry.run} name={runName(entry)} />,
   },
   {
     title: "Verdict",
@@ -67,14 +82,14 @@ const COLUMNS: Column<RunEntry>[] = [
 
 function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {
   const ended = runs.filter((entry) => !isActive(entry));
-  const plans = [...Map.groupBy(ended, ({ plan }) => plan)].filter(([, all]) => all.length > 1);
-  if (plans.length === 0) return null;
+  const tests = [...Map.groupBy(ended, testName)].filter(([, all]) => all.length > 1);
+  if (tests.length === 0) return null;
   return (
     <p class="controls">
       <span class="faint">Trend of</span>
-      {plans.map(([plan]) => (
-        <a key={plan} href={linkTo("trend", plan)}>
-          {plan}
+      {tests.map(([test]) => (
+        <a key={test} href={linkTo("trend", test)}>
+          {test}
         </a>
       ))}
     </p>

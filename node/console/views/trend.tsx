@@ -12,27 +12,28 @@ import {
   type TrendRun,
 } from "../../summary/comparing/trend.ts";
 import { duration, percent } from "../../summary/format.ts";
+import { testName } from "../../summary/run-name.ts";
 import { dateText, number, sentence } from "../../summary/words.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
-import { linkTo, useTitle } from "../base/browser.ts";
+import { useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
 import { Empty, Notice, Problems } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
-import { isActive, type RunEntry } from "./runs.tsx";
+import { isActive, type RunEntry, RunLink } from "./runs.tsx";
 
 /** The view shows this many runs, the newest ones. Each costs a request for its whole summary. */
 const MAX_RUNS = 50;
 const MAX_NOTICES = 10;
 
-export function Trend({ plan }: { plan: string }): VNode {
+export function Trend({ test }: { test: string }): VNode {
   const listing = usePoll<{ runs: RunEntry[] }>("runs?limit=1000", 10_000);
-  const entries = listing.value?.runs.filter((one) => one.plan === plan && !isActive(one));
+  const entries = listing.value?.runs.filter((one) => testName(one) === test && !isActive(one));
   const ids = entries?.slice(0, MAX_RUNS).map(({ run }) => run);
   const [summaries, setSummaries] = useState<Summary[] | null>(null);
   const [failure, setFailure] = useState<unknown>(null);
   const known = useRef(new Map<string, Summary>());
-  useTitle(`Trend of ${plan}`);
+  useTitle(`Trend of ${test}`);
   useEffect(() => {
     let isWanted = ids !== undefined;
     const load = async (): Promise<void> => {
@@ -57,19 +58,20 @@ function Loaded({ summaries }: { summaries: readonly Summary[] }): VNode {
   const charts = useMemo(() => trendCharts(summaries, trend), [trend]);
   const columns: Column<TrendRun>[] = [
     { title: "Number", value: (row) => row.number },
-    { title: "Run", kind: "wide", value: ({ run }) => run, cell: ({ run }) => <a href={linkTo("runs", run)}>{run}</a> },
-    { title: "Trend", kind: "text", value: (row) => markOf(row, trend) },
+    { title: "Run", kind: "wide", value: ({ name, run }) => `${name} ${run}`, cell: (row) => <RunLink {...row} /> },
     { title: "Verdict", kind: "text", value: ({ outcome }) => outcome },
     { title: "Started", value: (row) => row.startedAt, cell: ({ startedAt }) => startedAt && dateText(startedAt) },
     figures("Rate", ({ rate }) => rate, number),
     figures("Failures", ({ failed }) => failed, percent),
     figures("Median", ({ med }) => med, duration),
     figures("p95", ({ p95 }) => p95, duration),
+    // The reason why a run was left out can be long, so it comes last and wraps.
+    { title: "Trend", kind: "wide", value: (row) => markOf(row, trend) },
   ];
   return (
     <>
       <div class="heading">
-        <h1>Trend of {trend.plans[0]}</h1>
+        <h1>Trend of {trend.test}</h1>
       </div>
       {trend.changes.slice(-MAX_NOTICES).map((change, i) => (
         <Notice key={i} tone={change.isWorse ? "bad" : ""}>

@@ -25,6 +25,7 @@ import { failureRatesOf } from "../../plan/script-settings.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
+import { requestOfPlan } from "../../plan/url-test.ts";
 import type { RunState } from "../events.ts";
 import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
@@ -148,6 +149,7 @@ export function summarise(
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
     ...plannedOf(plan, merged, clock),
+    ...requestOfPlan(plan),
     ...missesOf(merged),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },

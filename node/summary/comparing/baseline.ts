@@ -3,6 +3,7 @@
 import type { Baseline, Change, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, selectChanges, sizeOf, sizeText } from "../change-view.ts";
 import { counted, duration } from "../format.ts";
+import { testName } from "../run-name.ts";
 import { endpointsOf } from "../selection.ts";
 import { exceedsOwnDelay, whyBusier } from "./busy-machine.ts";
 import { type Compared, compareWith, DOUBLING, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
@@ -254,8 +255,8 @@ function notesOnNamed(summary: Summary, named: readonly Summary[]): string[] {
   return named.flatMap((one) => {
     const why = whyUnlike(one, summary);
     if (why !== null) return [`run ${one.run} was left out, because it ${why}`];
-    if (one.plan !== summary.plan)
-      return [`run ${one.run} is of another test, ${one.plan}; check that it is the baseline that you meant`];
+    if (testName(one) !== testName(summary))
+      return [`run ${one.run} is of another test, ${testName(one)}; check that it is the baseline that you meant`];
     const isElsewhere = one.targets?.length && !one.targets.some((target) => summary.targets?.includes(target) ?? true);
     return isElsewhere
       ? [`run ${one.run} had another target, ${one.targets![0]}; check that it is the baseline that you meant`]

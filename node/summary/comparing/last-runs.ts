@@ -2,6 +2,7 @@
 
 import type { Baseline, Finding, Summary } from "../../core/summary-type.ts";
 import { denialsOf } from "../judging/findings.ts";
+import { testName } from "../run-name.ts";
 import { judgeAfter } from "./baseline.ts";
 import { LAST_RUNS } from "./noise.ts";
 import { whySpoiled, whyUnlike } from "./run-figures.ts";
@@ -55,9 +56,13 @@ export const KEPT_BASELINES = KEPT.baseline;
 
 /** Returns a text that is the same for the baselines of one test and load, or null if the run is no baseline. */
 export function baselineKeyOf(summary: Summary): string | null {
-  const { plan, baseline, accepted, scenarios } = summary;
+  const { baseline, accepted, scenarios } = summary;
   if ((baseline ?? accepted) === undefined || !["baseline", "unjudged"].includes(roleOf(summary))) return null;
-  return JSON.stringify([plan, baseline?.source?.[0], Object.values(scenarios).map(({ loadId }) => loadId)]);
+  return JSON.stringify([
+    testName(summary),
+    baseline?.source?.[0],
+    Object.values(scenarios).map(({ loadId }) => loadId),
+  ]);
 }
 
 /** Collects the earlier runs that can matter to the verdict of one run, and judges it by them. */

@@ -1,6 +1,7 @@
 // Decides whether two runs are of the same test, and whether they had the same load.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { requestOf } from "../run-name.ts";
 
 /** Without `loadId`, two runs had the same load if their amounts differ by at most this factor, since peaks are sampled. */
 const MAX_LOAD_RATIO = 1.1;
@@ -57,14 +58,20 @@ function areNear(x: number, y: number): boolean {
  */
 export function isSameTest(a: Summary, b: Summary): boolean {
   if (a.plan !== b.plan) return false;
-  const [ofA, ofB] = [subjectsOf(a), subjectsOf(b)];
-  const smaller = Math.min(ofA.size, ofB.size);
-  const hasSameRequests = ofA.intersection(ofB).size > smaller / 2 || ofA.size + ofB.size === 0;
+  const hasSameRequests = sendsTheSame(a, b);
   const [x, y] = [a.baseline?.source, b.baseline?.source];
   if (x === undefined || y === undefined) return hasSameRequests;
   const hasSameFile = x.some((hash) => y.includes(hash));
   const hasSameTarget = a.targets?.some((target) => b.targets?.includes(target)) ?? b.targets === undefined;
   return [hasSameFile, hasSameTarget, hasSameRequests].filter(Boolean).length >= 2;
+}
+
+/** Returns true if two runs had the same method and path, or else most of their requests, whatever their hosts. */
+export function sendsTheSame(a: Summary, b: Summary): boolean {
+  const [x, y] = [requestOf(a), requestOf(b)];
+  if (x !== null && y !== null) return x === y;
+  const [ofA, ofB] = [subjectsOf(a), subjectsOf(b)];
+  return ofA.intersection(ofB).size > Math.min(ofA.size, ofB.size) / 2 || ofA.size + ofB.size === 0;
 }
 
 /** Returns the names of a run's steps without their hosts, queries and ids. Without steps, it uses what else has a name. */

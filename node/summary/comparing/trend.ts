@@ -7,17 +7,28 @@ import type { ChartProps, Line } from "../chart.ts";
 import { duration, percent } from "../format.ts";
 import { outcomeOf } from "../judging/outcome.ts";
 import { durationsOfRun } from "../metrics.ts";
+import { requestOf, runName, testName } from "../run-name.ts";
 import { endpointsOf } from "../selection.ts";
 import { heading, number } from "../words.ts";
 import { changeOf } from "./comparison.ts";
 import { noiseOf } from "./noise.ts";
-import { FALSE_ALARMS, type Figure, figuresByKey, hasEnoughSamples, whySpoiled, whyUnlike } from "./run-figures.ts";
+import {
+  FALSE_ALARMS,
+  type Figure,
+  figuresByKey,
+  hasEnoughSamples,
+  hasMeasuredNothing,
+  whySpoiled,
+  whyUnlike,
+} from "./run-figures.ts";
+import { isSameTest } from "./same-test.ts";
 import { type Quantile, quantilesAt } from "./statistics.ts";
 
 export interface TrendRun {
   /** The oldest run has the number 1. */
   readonly number: number;
   readonly run: string;
+  readonly name: string;
   readonly startedAt: string | null;
   readonly outcome: string;
   readonly rate: number;
@@ -36,6 +47,8 @@ export interface LastingChange extends Change {
 }
 
 export interface RunTrend {
+  /** The name of the test. The runs of any other are left out. */
+  readonly test: string;
   readonly plans: readonly string[];
   readonly runs: readonly TrendRun[];
   readonly changes: readonly LastingChange[];
@@ -46,7 +59,7 @@ const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
 /** This many runs are compared on each side. The narrow window avoids outliers. The wide one finds small changes. */
 const WIDTHS = [4, 12];
 /** A relative change smaller than this is not reported, however significant it is. */
-const MIN_CHANGE = 0.05;
+export const MIN_CHANGE = 0.05;
 
 /** `summaries` begins with the oldest run. */
 export function runTrend(summaries: readonly Summary[]): RunTrend {
@@ -57,6 +70,7 @@ export function runTrend(summaries: readonly Summary[]): RunTrend {
     return {
       number: i + 1,
       run,
+      name: runName(summary),
       startedAt,
       outcome: outcomeOf(summary).text,
       rate: requests.rate,
@@ -64,7 +78,7 @@ export function runTrend(summaries: readonly Summary[]): RunTrend {
       med: times?.med || null,
       p95: times?.["p(95)"] || null,
       p99: times?.["p(99)"] || null,
-      leftOut: whyUnlike(summary, reference),
+      leftOut: isOfTest(summary, reference) ? whyUnlike(summary, reference) : "is of another test",
     };
   });
   const points = runs.flatMap(({ number, run, leftOut }, i) =>
@@ -76,7 +90,13 @@ export function runTrend(summaries: readonly Summary[]): RunTrend {
   const tests = series.reduce((sum, { length }) => sum + Math.max(0, length - MIN_RUNS_BEFORE - MIN_RUNS_AFTER + 1), 0);
   const quantile = quantilesAt(FALSE_ALARMS / (2 * WIDTHS.length * Math.max(1, tests)));
   const changes = series.flatMap((all) => changesIn(all, quantile)).sort((a, b) => a.number - b.number);
-  return { plans: [...new Set(summaries.map(({ plan }) => plan))], runs, changes };
+  return { test: testName(reference), plans: [...new Set(summaries.map(({ plan }) => plan))], runs, changes };
+}
+
+/** The name of a URL's test changes with its host, and a run that has sent nothing shows only its name. */
+function isOfTest(one: Summary, reference: Summary): boolean {
+  if (requestOf(reference) !== null) return requestOf(one) === requestOf(reference);
+  return hasMeasuredNothing(one) ? one.plan === reference.plan : isSameTest(one, reference);
 }
 
 type Point = Figure & Pick<TrendRun, "number" | "run">;
@@ -102,13 +122,12 @@ export function lastingText(change: LastingChange): string {
 }
 
 /** Returns what a reader must know besides the changes. */
-export function trendNotes({ plans, runs, changes }: RunTrend): string[] {
+export function trendNotes({ runs, changes }: RunTrend): string[] {
   const needed = MIN_RUNS_BEFORE + MIN_RUNS_AFTER;
   const isShort = runs.filter(({ leftOut }) => leftOut === null).length < needed;
   return [
     ...(isShort ? [`it takes ${needed} comparable runs to find a lasting change`] : []),
     ...(!isShort && changes.length === 0 ? ["no lasting change exceeds the noise"] : []),
-    ...(plans.length > 1 ? ["these are runs of different tests"] : []),
   ];
 }
 

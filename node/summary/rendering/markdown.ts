@@ -24,6 +24,7 @@ import {
   successfulDurations,
   trendValue,
 } from "../metrics.ts";
+import { runName } from "../run-name.ts";
 import { byGravity, rowName, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
@@ -43,7 +44,7 @@ const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
 
 /** Returns the report, ending with a line feed. It leaves out the samples and examples of failures, because job summaries are widely read. */
 export function markdown(summary: Summary): string {
-  const subject = [["plan", [summary.plan]] as const, ...subjectOf(summary)];
+  const subject = [["name", [runName(summary)]] as const, ...subjectOf(summary)];
   const blocks = [
     ...verdict(summary),
     subject.map(([label, entries]) => `**${label}** ${entries.map(code).join(", ")}`).join(" · "),

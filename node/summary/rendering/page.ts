@@ -16,6 +16,7 @@ import { testKindOf } from "../judging/test-kind.ts";
 import { bannerOf } from "../judging/verdict.ts";
 import { element, html, type Markup } from "../markup.ts";
 import { measuredText, metricTablesOf, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
+import { runName } from "../run-name.ts";
 import {
   byGravity,
   leftOutText,
@@ -55,7 +56,7 @@ const LATENCY_NOTE =
 export function summaryPage(summary: Summary, refreshS: number | null = null, listsAll = false): string {
   const limit = listsAll ? Number.POSITIVE_INFINITY : MAX_ROWS;
   const { text, tone } = outcomeOf(summary);
-  const title = html`${summary.plan} ${badge(text, tone)}`;
+  const title = html`${runName(summary)} ${badge(text, tone)}`;
   const charts = timelineOf(summary);
   const sections = [
     head(summary, title),
@@ -80,7 +81,11 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
     metrics(summary, limit),
     ledger(summary),
   ];
-  return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) || summary.partial ? null : refreshS, sections.flat());
+  return pageOf(
+    `${runName(summary)}: ${text}`,
+    hasEnded(summary) || summary.partial ? null : refreshS,
+    sections.flat(),
+  );
 }
 
 function head(summary: Summary, title: Markup): Markup {

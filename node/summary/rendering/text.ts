@@ -31,6 +31,7 @@ import {
   usesOnlyPackages,
   withoutCalls,
 } from "../metrics.ts";
+import { runName } from "../run-name.ts";
 import { select } from "../selection.ts";
 import { withEachCauseOnce } from "../shared-causes.ts";
 import { stateText } from "../state.ts";
@@ -241,7 +242,12 @@ function header(summary: Summary, style: Style): string[] {
   const lasted = duration(summary.durationSeconds * 1000);
   const state = summary.partial ? `${style.bad("partial")}, last seen ${stateText(summary)}` : stateText(summary);
   const run = `run ${style.strong(summary.run)}`;
-  return packed("  ", [run, `plan ${summary.plan}`, `${state} after ${lasted}`, agentsText(summary, style, "agents ")]);
+  return packed("  ", [
+    run,
+    `plan ${runName(summary)}`,
+    `${state} after ${lasted}`,
+    agentsText(summary, style, "agents "),
+  ]);
 }
 
 function agentsText(summary: Summary, style: Style, label: string): string {

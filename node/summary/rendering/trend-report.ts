@@ -16,7 +16,7 @@ const MAX_CHANGES = 30;
 /** `quote` is applied to the texts that come from a summary. */
 export function trendRows(trend: RunTrend, quote = (text: string): string => text): string[][] {
   return trend.runs.map((one) => [
-    `${one.number}: ${quote(one.run)}`,
+    `${one.number}: ${quote(one.name === trend.test ? one.run : `${one.name} (${one.run})`)}`,
     quote(one.startedAt?.slice(0, "2000-01-01T00:00".length).replace("T", " ") ?? "never"),
     one.outcome,
     `${trim(one.rate)}/s`,
@@ -44,11 +44,11 @@ export function trendMarkdown(trend: RunTrend, gate: Gate = null): string {
   const findings = trendFindings(trend).map(({ text }) => `- ${code(text)}`);
   const runs = markdownTable(TREND_COLUMNS, 3, trendRows(trend, code));
   const blocks = gate === null ? [] : comparisonBlocks(gate.summary, gate.hasLimit);
-  return `${blocks.map((block) => `${block}\n\n`).join("")}## Trend of ${trend.plans.map(code).join(", ")}\n\n${findings.join("\n")}\n\n${runs}\n`;
+  return `${blocks.map((block) => `${block}\n\n`).join("")}## Trend of ${code(trend.test)}\n\n${findings.join("\n")}\n\n${runs}\n`;
 }
 
 export function trendPage(summaries: readonly Summary[], trend: RunTrend, gate: Gate = null): string {
-  const title = `Trend of ${trend.plans.join(", ")}`;
+  const title = `Trend of ${trend.test}`;
   const findings = trendFindings(trend).map(({ text, tone }) => html`<p class="notice ${tone}">${sentence(text)}</p>`);
   const rate = TREND_COLUMNS.indexOf("rate");
   const rows = trendRows(trend).map((row, i) => row.with(rate, number(trend.runs[i]!.rate)));

@@ -7,7 +7,8 @@ import type { UrlRequest, Written } from "../../../../plan/protocols/protocol.ts
 import { PROTOCOLS, SCHEMES, protocolOfScheme } from "../../../../plan/protocols/protocols.ts";
 import { STAMP_BYTES, STAMP_MARKER } from "../../../../plan/syntax/ledger.ts";
 import { formatDuration } from "../../../../plan/syntax/units.ts";
-import { DEFAULT_DURATION_MS, loadOf, planNameOf } from "./url-plan.ts";
+import { planNameOf } from "../../../../plan/url-test.ts";
+import { DEFAULT_DURATION_MS, loadOf } from "./url-plan.ts";
 
 const DEFAULT_PAYLOAD_BYTES = 128;
 /** Subscribers start this long before the publishers and stop this long after them, so that no message is missed. */

@@ -7,6 +7,7 @@ import { usersOf } from "../../../../loader/overrides.ts";
 import { METHOD_NAME, requestKeysOf } from "../../../../plan/protocols/http.ts";
 import { isForever } from "../../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../../plan/syntax/units.ts";
+import { planNameOf } from "../../../../plan/url-test.ts";
 
 /** The defaults of `run URL` send enough requests for percentiles, but too few to harm a target. */
 const DEFAULT_RATE = 50;
@@ -34,10 +35,6 @@ export function planOfUrl(url: URL, values: SourceValues): Written {
     target: url.origin,
     scenarios: { default: { ...loadOf(values), ...http, flow: [requestOf(url, values)] } },
   };
-}
-
-export function planNameOf(url: URL): string {
-  return url.host.replace(/[^A-Za-z0-9._-]+/g, "-").slice(0, 64) || "url";
 }
 
 export function loadOf(values: SourceValues): Written {
