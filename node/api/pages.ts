@@ -123,7 +123,7 @@ function overview(agent: Agent): Markup[] {
     ...(runs.length === 0
       ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm run PLAN --to URL</code></p>`]
       : []),
-    ...table("Runs", ["run", "plan", "state", "starts"], runRows),
+    ...table("Runs", ["run", "name", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),
     ...(hidden > 0 ? [html`<p class="faint">and ${hidden} more</p>`] : []),
   ];

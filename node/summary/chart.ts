@@ -43,7 +43,7 @@ export interface ChartProps {
   readonly isInteger?: boolean;
   /** If true, `atS` has the numbers of runs instead of seconds. */
   readonly isOverRuns?: boolean;
-  /** If set, `atS` holds loads instead of seconds, and this formats them. Only the breakpoint report uses it. */
+  /** If set, `atS` holds loads instead of seconds, and this formats them. Only the reports of searches use it. */
   readonly formatLoad?: (load: number) => string;
   format(value: number): string;
 }
@@ -146,7 +146,7 @@ function shapesOf(
   const path = (kind: string, pieces: string[]) =>
     html`<path class="${kind} ${classOf(line)}" d="${pieces.join("")}"/>`;
   // A point between two gaps has no line to be seen by.
-  const dotted = isOverTime && !line.isSparse ? parts.filter(({ length }) => length === 1) : parts;
+  const dotted = (isOverTime || line.isDashed) && !line.isSparse ? parts.filter(({ length }) => length === 1) : parts;
   const dots = dotted.flat().map((i) => through([i]));
   return [
     path("line", parts.map(through)),

@@ -133,7 +133,7 @@ export const COMMAND_SPECS = {
     ],
   },
   compare: {
-    summary: "compare two runs, or show the trend of more, oldest first",
+    summary: "compare two runs or searches, or show the trend of more runs",
     positionals: [
       { name: "RUN|FILE", required: true },
       { name: "RUN|FILE", required: true, isRepeated: true },
@@ -146,8 +146,8 @@ export const COMMAND_SPECS = {
         "exit with 99 if the last run is worse by more than P percent and by more than noise",
         { min: 0 },
       ),
-      flag("html", "string", "FILE", "write the trend as an HTML page with charts; - means stdout"),
-      flag("markdown", "string", "FILE", "write the trend as Markdown; - means stdout"),
+      flag("html", "string", "FILE", "write an HTML page with charts; - means stdout"),
+      flag("markdown", "string", "FILE", "write Markdown; - means stdout"),
       ...CLIENT,
       JSON_FLAG,
     ],

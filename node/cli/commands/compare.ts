@@ -1,21 +1,25 @@
-// `loadswarm compare` shows how two runs differ and whether that exceeds noise. For more runs, it shows their trend.
+// `loadswarm compare` says which of two runs or two searches is better. For more runs, it shows their trend.
 
 import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { printable, printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { CHANGE_COLUMNS, changeCells, selectChanges } from "../../summary/change-view.ts";
-import { caveatsOf, judge, judgeBy } from "../../summary/comparing/baseline.ts";
+import { CHANGE_COLUMNS, changeCells, isJudged, selectChanges, unjudgedTexts } from "../../summary/change-view.ts";
+import { answerText, type Comparison, type Pair } from "../../summary/comparing/answer.ts";
+import { judge } from "../../summary/comparing/baseline.ts";
 import { changesOfSums, compare } from "../../summary/comparing/comparison.ts";
 import { movedLines } from "../../summary/comparing/moved.ts";
 import { LAST_RUNS } from "../../summary/comparing/noise.ts";
 import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figures.ts";
-import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
-import { duration } from "../../summary/format.ts";
+import { runTrend } from "../../summary/comparing/trend.ts";
+import { compareRuns } from "../../summary/comparing/two-runs.ts";
+import { compareSearches } from "../../summary/comparing/two-searches.ts";
 import { OF_COMMAND } from "../../summary/judging/denials.ts";
-import { denialsOf, find, findingsOf, RULES, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { denialsOf, find, findingsOf, RULES } from "../../summary/judging/findings.ts";
 import { withOutcome } from "../../summary/judging/judge.ts";
 import { verdictOf } from "../../summary/judging/verdict.ts";
+import { comparisonMarkdown, comparisonPage } from "../../summary/rendering/comparison-report.ts";
+import { overlaysOf } from "../../summary/rendering/overlay.ts";
 import {
   TREND_COLUMNS,
   trendFindings,
@@ -23,9 +27,11 @@ import {
   trendPage,
   trendRows,
 } from "../../summary/rendering/trend-report.ts";
+import type { Search } from "../../summary/search-schema.ts";
 import { hasEnded } from "../../summary/state.ts";
+import { sentence } from "../../summary/words.ts";
 import { admitted } from "../follow/baselines.ts";
-import { summaryOf } from "../follow/summary-source.ts";
+import { isSearch, resultOf } from "../follow/summary-source.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
@@ -34,39 +40,127 @@ import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
-/** The table has at most this many rows. The JSON has all. */
+/** The table of a gate with several baselines has at most this many rows. The JSON has all. */
 const MAX_ROWS = 25;
+
+/** What the command writes in each format. */
+interface View {
+  readonly text: string;
+  readonly data: object;
+  readonly caveats: readonly string[];
+  page(): string;
+  markdown(): string;
+}
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const maxWorse = values["max-worse"];
   const files = { json: values.json ? "-" : null, junit: null, html: values.html, markdown: values.markdown };
   const textStream = checkOutputs(files, [...positionals, ...inputFiles(values)], io);
   let client: FailoverClient | undefined;
-  const summaries: Summary[] = [];
-  for (const name of positionals) summaries.push(await summaryOf(name, () => (client ??= clientOf(values, io))));
-  const isPair = summaries.length === 2;
-  const judged = maxWorse === null ? (isPair ? viewed(summaries) : null) : gated(positionals, summaries, maxWorse);
-  const runs = maxWorse === null ? summaries : [...summaries.slice(0, -1), judged!];
-  const trend = runTrend(runs);
-  const gate = judged && { summary: judged, hasLimit: maxWorse !== null };
+  const results: (Summary | Search)[] = [];
+  for (const name of positionals) results.push(await resultOf(name, () => (client ??= clientOf(values, io))));
+  const searches = searchesIn(results, positionals, maxWorse);
+  const runs = results as Summary[];
+  const judged = maxWorse === null ? null : gated(positionals, runs, maxWorse);
+  const view = searches ? ofSearches(searches) : runs.length === 2 ? ofPair(runs, judged) : ofTrend(runs, judged);
   const outputs = [
-    { flag: "--html", file: values.html, render: () => trendPage(runs, trend, gate) },
-    { flag: "--markdown", file: values.markdown, render: () => trendMarkdown(trend, gate) },
+    { flag: "--html", file: values.html, render: view.page },
+    { flag: "--markdown", file: values.markdown, render: view.markdown },
   ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
   const print = (): void => {
-    const ofGate = maxWorse === null ? {} : { baseline: judged!.baseline, outcome: judged!.outcome };
-    const data = { ...(isPair ? pairData(summaries, judged!) : trend), ...ofGate };
+    const data = { ...view.data, ...(judged && { baseline: judged.baseline, outcome: judged.outcome }) };
     if (values.json) io.stdout.write(printableLines(`${JSON.stringify(data, null, 2)}\n`));
-    else
-      textStream.write(
-        [isPair ? headsOf(summaries) : trendText(trend), ...(judged ? [changesText(judged)] : [])].join("\n"),
-      );
-    const notes = maxWorse === null ? (isPair ? caveatsOf(summaries[0]!, summaries[1]!) : []) : judged!.baseline!.notes;
-    for (const note of notes) warn(note, io);
-    if (maxWorse !== null) io.stderr.write(verdictText(judged!, maxWorse));
+    else textStream.write(view.text);
+    for (const note of judged?.baseline!.notes ?? view.caveats) warn(note, io);
+    if (judged !== null) io.stderr.write(verdictText(judged, maxWorse!));
   };
   await writeFiles(outputs, print, io);
-  return maxWorse === null ? EXIT.pass : judged!.outcome!.exitCode;
+  return judged?.outcome!.exitCode ?? EXIT.pass;
+}
+
+/** Returns null if all results are runs. @throws LoadswarmError USAGE unless they are otherwise two searches */
+function searchesIn(
+  results: (Summary | Search)[],
+  names: readonly string[],
+  maxWorse: number | null,
+): Pair<Search> | null {
+  const searches = results.filter(isSearch);
+  if (searches.length === 0) return null;
+  if (searches.length < results.length) {
+    const [search, run] = [true, false].map((kind) => names[results.findIndex((one) => isSearch(one) === kind)]);
+    const message = `${search} is a breakpoint search, but ${run} is a run, which has no limit to compare it with`;
+    throw usageError(message, "Give two searches, or only runs.");
+  }
+  if (searches.length > 2) throw usageError("breakpoint searches have no trend", "Compare two of them at a time.");
+  if (maxWorse !== null)
+    throw usageError("--max-worse judges runs, but these are breakpoint searches", "Leave it out.");
+  return [searches[0]!, searches[1]!];
+}
+
+function ofSearches(searches: Pair<Search>): View {
+  const comparison = compareSearches(searches);
+  const [before, after] = comparison.limits.map(({ sustained, low, high }, i) => {
+    return { name: comparison.sides[i]!.name, sustained, range: [low, high] };
+  });
+  return viewOf(comparison, null, { unit: comparison.unit, before, after });
+}
+
+function ofPair(summaries: readonly Summary[], judged: Summary | null): View {
+  for (const { run } of judged === null ? summaries.filter(hasMeasuredNothing) : [])
+    throw usageError(`run ${run} has no requests to compare`, "See its results: loadswarm report RUN|FILE");
+  const runs = [summaries[0]!, summaries[1]!] as const;
+  const comparison = { ...compareRuns(runs), charts: overlaysOf(runs) };
+  const { sides, moved } = comparison;
+  return viewOf(comparison, judged, {
+    before: runs[0].run,
+    after: runs[1].run,
+    // Programs look an endpoint up by the name that it has in the summary's JSON.
+    changes: [...compare(...runs), ...changesOfSums(...runs)],
+    ...(moved.length > 0 && { moved }),
+    warnings: Object.fromEntries(sides.map(({ role, warnings }) => [role, warnings])),
+  });
+}
+
+function viewOf(comparison: Comparison, judged: Summary | null, data: object): View {
+  const { answer, sides, tables, leftOut, moved, caveats } = comparison;
+  const heads = sides.flatMap(({ role, name, facts, warnings }) => [
+    `${role.padEnd(6)}  ${name}: ${facts}`,
+    ...warnings.map((text) => `        ${text}`),
+  ]);
+  const sections = [
+    linesOf([answerText(answer)]),
+    linesOf(heads),
+    ...tables.map(({ title, columns, rows }) =>
+      rows.length === 0
+        ? ""
+        : linesOf([`${title}:`]) +
+          textTable(
+            columns,
+            rows.map(({ cells }) => cells),
+          ),
+    ),
+    linesOf([...(leftOut === "" ? [] : [sentence(leftOut)]), ...movedLines(moved)]),
+  ];
+  return {
+    text: sections.filter(Boolean).join("\n"),
+    data: { answer: answerText(answer), ...data },
+    caveats,
+    page: () => comparisonPage(comparison, judged),
+    markdown: () => comparisonMarkdown(comparison, judged),
+  };
+}
+
+function ofTrend(summaries: readonly Summary[], judged: Summary | null): View {
+  const runs = judged === null ? summaries : summaries.with(-1, judged);
+  const trend = runTrend(runs);
+  const findings = linesOf(trendFindings(trend).map(({ text }) => text));
+  return {
+    text: [textTable(TREND_COLUMNS, trendRows(trend)), findings, ...(judged ? [changesText(judged)] : [])].join("\n"),
+    data: trend,
+    caveats: [],
+    page: () => trendPage(runs, trend, judged),
+    markdown: () => trendMarkdown(trend, judged),
+  };
 }
 
 /** Judges the last run as it would have been judged with the others as its --baseline. */
@@ -110,54 +204,24 @@ function gated(names: readonly string[], summaries: readonly Summary[], maxWorse
   return withOutcome(compared, { unmet, isStopPlanned }, rules);
 }
 
-/** Without a limit, any two runs that have measured something can be looked at. */
-function viewed(summaries: readonly Summary[]): Summary {
-  for (const { run } of summaries.filter(hasMeasuredNothing))
-    throw usageError(`run ${run} has no requests to compare`, "See its results: loadswarm report RUN|FILE");
-  const [before, after] = summaries as [Summary, Summary];
-  return { ...after, baseline: judgeBy(after, { baselines: [before], ofNoise: [[before]] }, null) };
-}
-
-function pairData(summaries: readonly Summary[], judged: Summary): object {
-  const [before, after] = summaries as [Summary, Summary];
-  const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };
-  // Programs look an endpoint up by the name that it has in the summary's JSON.
-  const changes = [...compare(before, after), ...changesOfSums(before, after)];
-  return { before: before.run, after: after.run, changes, moved: judged.baseline!.moved, warnings };
-}
-
-function trendText(trend: RunTrend): string {
-  const findings = trendFindings(trend).map(({ text }) => `${printable(text)}\n`);
-  return `${textTable(TREND_COLUMNS, trendRows(trend))}\n${findings.join("")}`;
-}
-
 function changesText({ baseline }: Summary): string {
-  const { shown, leftOut } = selectChanges(baseline!.changes ?? [], MAX_ROWS);
-  const rest = leftOut === 0 ? "" : `… and ${leftOut} more figures that changed less; --json lists everything\n`;
-  const moved = movedLines(baseline!.moved).map((line) => `${printable(line)}\n`);
-  return textTable(CHANGE_COLUMNS, shown.map(changeCells)) + rest + moved.join("");
+  const { changes = [], moved } = baseline!;
+  const { shown, leftOut } = selectChanges(changes.filter(isJudged), MAX_ROWS);
+  const rest = leftOut === 0 ? [] : [`… and ${leftOut} more figures that changed less; --json lists everything`];
+  return (
+    textTable(CHANGE_COLUMNS, shown.map(changeCells)) +
+    linesOf([...rest, ...unjudgedTexts(changes), ...movedLines(moved)])
+  );
 }
 
 function verdictText(judged: Summary, maxWorse: number): string {
   const { result, worse } = judged.baseline!;
   const { word, headline } = verdictOf(judged);
   const names = worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ");
-  const lines = [...(result === "failed" ? [`worse by more than ${maxWorse}%: ${names}`] : []), `${word}: ${headline}`];
-  return lines.map((line) => `${printable(line)}\n`).join("");
+  return linesOf([
+    ...(result === "failed" ? [`worse by more than ${maxWorse}%: ${names}`] : []),
+    `${word}: ${headline}`,
+  ]);
 }
 
-function headsOf([before, after]: readonly Summary[]): string {
-  return headOf("before", before!) + headOf("after", after!);
-}
-
-function headOf(name: string, summary: Summary): string {
-  const { run, state, durationSeconds, generator, agents } = summary;
-  const missing = agents.coverage < 1 ? `; ${agents.reported} of ${agents.planned} agents reported` : "";
-  const caveat =
-    generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may distort the results`;
-  const lines = [
-    `${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}`,
-    ...warningsOf(summary).map((warning) => `        ${warningText(warning)}`),
-  ];
-  return lines.map((line) => `${printable(line)}\n`).join("");
-}
+const linesOf = (lines: readonly string[]): string => lines.map((line) => `${printable(line)}\n`).join("");

@@ -7,7 +7,8 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { readBounded } from "../../loader/files/bounded-file.ts";
-import { HOW_TO_WRITE, readSummary } from "../../summary/read.ts";
+import { HOW_TO_WRITE, readSearch, readSummary } from "../../summary/read.ts";
+import { type Search, SEARCH_SCHEMA } from "../../summary/search-schema.ts";
 
 /**
  * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents.
@@ -17,6 +18,15 @@ export async function summaryOf(name: string, connect: () => FailoverClient): Pr
   if (isFile(name)) return readSummary(textOf(name), name);
   return fetchSummary(connect(), name);
 }
+
+/** Works like `summaryOf`, but a file may also have the result of a breakpoint search. */
+export async function resultOf(name: string, connect: () => FailoverClient): Promise<Summary | Search> {
+  if (!isFile(name)) return summaryOf(name, connect);
+  const text = textOf(name);
+  return readSearch(text, name) ?? readSummary(text, name);
+}
+
+export const isSearch = (result: Summary | Search): result is Search => result.schema === SEARCH_SCHEMA;
 
 /** Treats any name that looks like a path as a file, so a typo gets a file error. Run ids never look like paths. */
 export function isFile(name: string): boolean {

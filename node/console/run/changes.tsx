@@ -2,20 +2,21 @@
 
 import type { VNode } from "preact";
 import type { Baseline, Change, Summary } from "../../core/summary-type.ts";
-import { changeRow } from "../../summary/change-view.ts";
+import { changeRow, isJudged, unjudgedTexts } from "../../summary/change-view.ts";
 import { MOVED_TITLE, movedCharts } from "../../summary/comparing/moved.ts";
 import { rowName } from "../../summary/selection.ts";
-import { heading } from "../../summary/words.ts";
+import { heading, sentence } from "../../summary/words.ts";
 import { Chart } from "../base/chart.tsx";
-import { Badge } from "../base/parts.tsx";
+import { Badge, Notice } from "../base/parts.tsx";
 import { type Column, Table } from "../base/table.tsx";
 
 const COLUMNS: Column<Change>[] = [
-  ...(["before", "after", "change", "noise"] as const).map((field): Column<Change> => ({
+  ...(["before", "after", "change"] as const).map((field): Column<Change> => ({
     title: heading(field),
     value: (one) => one[field],
     cell: (one) => changeRow(one)[field],
   })),
+  { title: "Range", value: ({ noise }) => noise, cell: (one) => changeRow(one).range },
   {
     title: "Verdict",
     kind: "text",
@@ -38,10 +39,13 @@ export function Changes({
     <>
       <Table
         title="Changes"
-        rows={changes}
+        rows={changes.filter(isJudged)}
         keyOf={(one) => one.metric + one.statistic}
         columns={[figure, ...COLUMNS]}
       />
+      {unjudgedTexts(changes).map((text) => (
+        <Notice key={text}>{sentence(text)}</Notice>
+      ))}
       {moved.length > 0 && <h2>{MOVED_TITLE}</h2>}
       <div class="charts">
         {movedCharts(moved).map((chart) => (

@@ -1,23 +1,20 @@
-// Compares two runs as `loadswarm compare` does, and draws them over each other.
+// Compares two runs as `loadswarm compare --html` does.
 
-import type { VNode } from "preact";
-import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
-import { TARGET_PREFIX } from "../../plan/syntax/observe.ts";
-import { agentCountText } from "../../summary/agents.ts";
-import { caveatsOf } from "../../summary/comparing/baseline.ts";
-import { compare } from "../../summary/comparing/comparison.ts";
-import { duration } from "../../summary/format.ts";
-import { outcomeOf } from "../../summary/judging/outcome.ts";
-import { queriedAt, queryNamesIn } from "../../summary/queried.ts";
-import { completePoints } from "../../summary/rendering/timeline.ts";
+import { h, type VNode } from "preact";
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import type { ComparisonTable } from "../../summary/comparing/answer.ts";
+import { compareRuns } from "../../summary/comparing/two-runs.ts";
+import { drawComparison } from "../../summary/rendering/comparison.ts";
+import { overlaysOf } from "../../summary/rendering/overlay.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { clock, counted, dateText, number, sentence } from "../../summary/words.ts";
+import { heading } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
-import { Badge, Empty, Notice, Problems } from "../base/parts.tsx";
+import { Badge, Empty, Problems } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
-import { Changes } from "../run/changes.tsx";
+import { type Column, Table } from "../base/table.tsx";
 
 export function Compare({ runs }: { runs: readonly [before: string, after: string] }): VNode {
   const first = usePoll<Summary>(runPath(runs[0]), 3000, hasEnded);
@@ -26,68 +23,34 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
   const [before, after, error] = [first.value, second.value, first.error ?? second.error];
   if (before === null || after === null)
     return error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />;
+  const comparison = { ...compareRuns([before, after]), charts: overlaysOf([before, after]) };
   return (
     <>
       <div class="heading">
-        <h1>Comparison</h1>
-        <a href={linkTo("compare", runs[1], runs[0])}>Swap before and after</a>
+        <h1>{printable(comparison.title)}</h1>
+        <div class="controls">
+          <a href={linkTo("runs", runs[0])}>Run before</a>
+          <a href={linkTo("runs", runs[1])}>Run after</a>
+          <a href={linkTo("compare", runs[1], runs[0])}>Swap before and after</a>
+        </div>
       </div>
-      <div class="charts">
-        <Side name="Before" run={runs[0]} summary={before} />
-        <Side name="After" run={runs[1]} summary={after} />
-      </div>
-      {before.plan !== after.plan && <Notice tone="warn">These are runs of different plans.</Notice>}
-      {caveatsOf(before, after).map((text) => (
-        <Notice key={text} tone="warn">
-          {sentence(text)}
-        </Notice>
-      ))}
-      {!(hasEnded(before) && hasEnded(after)) && <Notice tone="warn">One of the runs has not ended.</Notice>}
-      <Notice>Two runs show only the noise within them. From run to run, figures may differ by more.</Notice>
-      <Changes changes={compare(before, after)} />
-      <Overlays before={completePoints(before)} after={completePoints(after)} />
+      {drawComparison<VNode>(h, comparison, {
+        chart: (chart) => <Chart key={chart.title} {...chart} />,
+        table: (table) => [<Figures key={table.title} {...table} />],
+      })}
     </>
   );
 }
 
-function Side({ name, run, summary }: { name: string; run: string; summary: Summary }): VNode {
-  const { startedAt, durationSeconds, requests } = summary;
-  const facts = [startedAt && dateText(startedAt), clock(durationSeconds), counted(requests.total, "request")];
-  return (
-    <section class="card side">
-      <h2>
-        {name}: <a href={linkTo("runs", run)}>{run}</a> <Badge {...outcomeOf(summary)} />
-      </h2>
-      <p class="faint">{[...facts, agentCountText(summary)].filter(Boolean).join(" · ")}</p>
-    </section>
-  );
-}
-
-function Overlays({ before, after }: Record<"before" | "after", readonly SeriesPoint[]>): VNode | null {
-  const atS = [...new Set([...before, ...after].map(({ t }) => t))].sort((a, b) => a - b);
-  if (atS.length === 0) return null;
-  // Hold each value until the next point, because runs of different lengths have intervals of different widths.
-  const along = (points: readonly SeriesPoint[], value: (point: SeriesPoint) => number | null) =>
-    atS.map((at) => {
-      const point = at > (points.at(-1)?.t ?? -1) ? undefined : points.findLast(({ t }) => t <= at);
-      return point === undefined ? null : value(point);
-    });
-  const chart = (title: string, format: (value: number) => string, value: (point: SeriesPoint) => number | null) => {
-    const lines = [
-      { name: "before", colour: "faint", isDashed: true, values: along(before, value) },
-      { name: "after", colour: "blue", values: along(after, value) },
-    ] as const;
-    return <Chart key={title} title={title} atS={atS} lines={lines} format={format} />;
-  };
-  return (
-    <div class="charts">
-      {chart("Response time, p95", duration, ({ p95 }) => p95 || null)}
-      {chart("Response time, median", duration, ({ p50 }) => p50 || null)}
-      {chart("Requests per second", number, ({ requests }) => requests ?? null)}
-      {chart("Failures per second", number, ({ failed }) => failed)}
-      {queryNamesIn([...before, ...after]).map((name) =>
-        chart(TARGET_PREFIX + name, number, (point) => queriedAt(point, name) ?? null),
-      )}
-    </div>
-  );
+function Figures({ title, columns, rows }: ComparisonTable): VNode {
+  const drawn = columns.map((name, i): Column<(typeof rows)[number]> => ({
+    title: heading(name),
+    value: ({ cells }) => cells[i]!,
+    ...(i === 0 && { kind: "wide" }),
+    ...(i === columns.length - 1 && {
+      kind: "text",
+      cell: ({ cells, tone }) => <Badge text={cells[i]!} tone={tone} />,
+    }),
+  }));
+  return <Table title={title} rows={rows} keyOf={({ cells }) => cells[0]!} columns={drawn} />;
 }

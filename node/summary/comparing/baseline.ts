@@ -1,8 +1,8 @@
 // Gives a run its verdict against earlier runs, its baselines, and says how far that verdict can be trusted.
 
 import type { Baseline, Change, Regression, Summary } from "../../core/summary-type.ts";
-import { changeText, selectChanges, sizeOf, sizeText } from "../change-view.ts";
-import { counted, duration } from "../format.ts";
+import { changeText, isJudged, isOfPart, selectChanges, sizeOf, sizeText } from "../change-view.ts";
+import { duration, firstNames } from "../format.ts";
 import { testName } from "../run-name.ts";
 import { endpointsOf } from "../selection.ts";
 import { exceedsOwnDelay, whyBusier } from "./busy-machine.ts";
@@ -10,7 +10,6 @@ import { type Compared, compareWith, DOUBLING, type Earlier, ENOUGH_RUNS, regres
 import { movedSeries, sourcesOf } from "./moved.ts";
 import { LAST_RUNS, medianOf } from "./noise.ts";
 import { INFLATED, inflationsOf, isInflated, whySpoiled, whyUnlike } from "./run-figures.ts";
-import { isSameLoad } from "./same-test.ts";
 
 /** Noise does not excuse a change of twice the limit, if that is also this much above the limit. */
 const MIN_UNEXCUSED = 0.15;
@@ -21,10 +20,6 @@ const MAX_CHANGES = 250;
 const MAX_NARROW_RISE = DOUBLING;
 
 const MEDIAN = "http_req_duration med";
-
-const FEW_RUNS =
-  `it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance; until you have that many earlier runs, ` +
-  "the comparison is rough";
 
 const driftNote = (drift: Regression): string =>
   `over several runs that each passed, ${changeText(drift)}; \`loadswarm compare\` with those runs shows when`;
@@ -99,13 +94,14 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
       "the runs share no metric with enough samples; make them longer, and keep the names of their requests the same",
     );
   const [doubt] = worse.length > 0 ? [] : listed(suspected);
-  if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
+  if (maxWorse !== null && doubt !== undefined) notes.push(noteOnDoubt(doubt));
   if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
   if (maxWorse !== null && !looksWorse) notes.push(...notesOnInflation(runs, judged, limit));
   if (levels.drift !== undefined) notes.push(driftNote(levels.drift[0]!));
-  if (runs.length > 0) notes.push(...notesOnSteps(summary, changes), ...notesOnWarmUp(summary, runs));
+  if (runs.length > 0) notes.push(...notesOnWarmUp(summary, runs));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
-  if (runs.length > 0 && areFew) notes.push(FEW_RUNS);
+  const noise = maxWorse !== null && doubt === undefined ? (median?.noise ?? 0) : 0;
+  if (runs.length > 0) notes.push(...notesOnReach(summary, changes, noise > limit ? noise : null, areFew));
   return {
     result: maxWorse === null ? "none" : result,
     runs: runs.map(({ run }) => run),
@@ -147,17 +143,7 @@ function notesOnInflation(runs: readonly Summary[], judged: readonly Compared[],
   return hiding.slice(0, 1);
 }
 
-/** Says what makes two runs hard to compare, for a comparison that judges nothing. */
-export function caveatsOf(before: Summary, after: Summary): string[] {
-  const spoiled = whySpoiled(before);
-  return [
-    ...(isSameLoad(before, after) ? [] : ["the two runs had different loads"]),
-    ...(spoiled === null ? [] : [`run ${before.run} could not be a baseline, because it ${spoiled}`]),
-    ...notesOnWarmUp(after, [before]),
-  ];
-}
-
-function notesOnWarmUp(summary: Summary, runs: readonly Summary[]): string[] {
+export function notesOnWarmUp(summary: Summary, runs: readonly Summary[]): string[] {
   const textOf = ({ warmUp }: Summary): string =>
     warmUp ? `a warm-up of ${duration(1000 * warmUp.seconds)}` : "no warm-up";
   const other = runs.findLast(({ warmUp }) => warmUp?.seconds !== summary.warmUp?.seconds);
@@ -168,8 +154,6 @@ function notesOnWarmUp(summary: Summary, runs: readonly Summary[]): string[] {
 }
 
 const withLoad = (summary: Summary) => ({ ...summary, requestsPerSecond: summary.requests.rate });
-
-const isOfPart = ({ metric }: Regression): boolean => metric.includes("{");
 
 /** Puts steps and other parts first, because they say where a change comes from. */
 function listed(changes: readonly Regression[]): Regression[] {
@@ -214,18 +198,10 @@ function driftOf(
   };
 }
 
-function notesOnNoise(judged: readonly Compared[], doubt: Regression | undefined, limit: number, areFew: boolean) {
-  if (doubt?.noise === null)
-    return [`${changeText(doubt)}, but the runs have too few requests to be sure; make them longer`];
-  if (doubt)
-    return [
-      `${changeText(doubt)}, but the runs are so noisy that a change of up to ${sizeText(doubt.noise)} may be chance; repeat the run, if possible on a quieter machine`,
-    ];
-  const noise = judged.find(({ key }) => key === MEDIAN)?.change.noise ?? 0;
-  if (noise <= limit) return [];
-  const noisy = areFew ? "few or so noisy" : "noisy";
-  const advice = "a smaller slowdown passes, so use more runs, longer ones or a quieter machine";
-  return [`the runs are so ${noisy} that the median must rise by ${sizeText(noise)} to count as worse; ${advice}`];
+function noteOnDoubt(doubt: Regression): string {
+  if (doubt.noise === null)
+    return `${changeText(doubt)}, but the runs have too few requests to be sure; make them longer`;
+  return `${changeText(doubt)}, but the runs are so noisy that a change of up to ${sizeText(doubt.noise)} may be chance; repeat the run, if possible on a quieter machine`;
 }
 
 /** A return to the old level looks the same after an outlier and after an improvement, so it can only be reported. */
@@ -242,13 +218,16 @@ function notesOnReturn(judged: readonly Compared[], limit: number): string[] {
   ];
 }
 
-function notesOnSteps(summary: Summary, changes: readonly Change[]): string[] {
-  const compared = new Set(changes.filter(({ isChance }) => isChance !== null).map(({ metric }) => metric));
+/** Says in one note what the comparison cannot see. `noise` is that of the median, if it is above the limit. */
+function notesOnReach(summary: Summary, changes: readonly Change[], noise: number | null, areFew: boolean): string[] {
+  const compared = new Set(changes.filter(isJudged).map(({ metric }) => metric));
   const left = Object.keys(endpointsOf(summary)).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
-  if (left.length === 0) return [];
-  return [
-    `${counted(left.length, "step")} (${left[0]}${left.length > 1 ? " and others" : ""}) could not be compared, so a slowdown there would pass; this run or its baselines have too few such requests`,
+  const limits = [
+    ...(areFew ? [`it takes ${ENOUGH_RUNS} baselines to know the noise`] : []),
+    ...(noise === null ? [] : [`the median must rise by ${sizeText(noise)} to count as worse`]),
+    ...(left.length === 0 ? [] : [`too few requests to judge ${firstNames(left, 1)}`]),
   ];
+  return limits.length === 0 ? [] : [limits.join("; ")];
 }
 
 function notesOnNamed(summary: Summary, named: readonly Summary[]): string[] {

@@ -4,7 +4,7 @@
 import type { Change, Summary } from "../../core/summary-type.ts";
 import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { isLoopbackHost } from "../../plan/syntax/url.ts";
-import { sizeText } from "../change-view.ts";
+import { isOfFailures, sizeText } from "../change-view.ts";
 import { duration } from "../format.ts";
 import { addedMs, MIN_EXPLAINED_FRACTION } from "../judging/own-delay.ts";
 import { baseName, trendOf } from "../metrics.ts";
@@ -29,9 +29,6 @@ function mayShareMachine({ targets }: Summary): boolean {
 export function sharedPauses(summary: Summary): number {
   return mayShareMachine(summary) ? (summary.generator.pauses?.fraction ?? 0) : 0;
 }
-
-const isOfFailures = ({ metric, statistic }: Change): boolean =>
-  statistic === "failures" || baseName(metric) === "http_req_failed";
 
 /** Returns the generator's own estimate of what it has added to a time, if that has inflated the run's timings. */
 export function ownDelayMs(summary: Summary, { metric, statistic }: Pick<Change, "metric" | "statistic">): number {

@@ -54,7 +54,19 @@ export function changeOf(
   const rise = meanOf(after, "level") - meanOf(before, "level");
   const regression = regressionOf(now, meanOf(before, "value"), margin);
   const isChance = Math.abs(rise) <= margin || regression.before === regression.after;
-  return { change: { ...regression, isWorse: isWorse(now, regression), isChance }, rise, margin, ofSampling };
+  const range = rangeOf(now, regression, meanOf(before, "level"), [rise - margin, rise + margin]);
+  return { change: { ...regression, isWorse: isWorse(now, regression), isChance, range }, rise, margin, ofSampling };
+}
+
+/** Turns the least and the greatest rise of a `level` into values. They include `before` exactly if the rises include 0. */
+function rangeOf(figure: Figure, { before, after }: Regression, level: number, rises: number[]): [number, number] {
+  const shareAt = (at: number): number => Math.sin(Math.min(Math.PI / 2, Math.max(0, at))) ** 2;
+  const ends = rises.map((rise) =>
+    figure.isShare
+      ? Math.min(1, Math.max(0, before + shareAt(level + rise) - shareAt(level)))
+      : before * Math.exp(figure.isHigherBetter ? -rise : rise),
+  );
+  return [Math.min(after, ...ends), Math.max(after, ...ends)];
 }
 
 function isWorse({ isHigherBetter }: Figure, { before, after }: Regression): boolean {

@@ -126,7 +126,8 @@ const IN_SERIES = new Map<string, "started" | "p50" | "p95" | "p99">([
  * whole runs. As far as it differs from that of a typical second, a few outliers have caused it.
  */
 export function marginOfSeconds(before: Summary, after: Summary, key: string, ratio: number): number {
-  if (key === "http_req_failed rate") return T_99 * Math.hypot(errorOfBursts(before), errorOfBursts(after));
+  // Bursts are noise only as far as both runs have them. Otherwise an outage would widen its own margin.
+  if (key === "http_req_failed rate") return T_99 * Math.SQRT2 * Math.min(errorOfBursts(before), errorOfBursts(after));
   const field = IN_SERIES.get(key);
   if (field === undefined) return 0;
   const later = new Map(measuredPoints(after).map((point) => [point.t, point[field]]));

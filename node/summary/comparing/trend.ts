@@ -2,7 +2,7 @@
 // change, and the search is repeated on both sides of the clearest change (binary segmentation).
 
 import type { Change, Summary } from "../../core/summary-type.ts";
-import { changeText } from "../change-view.ts";
+import { changeText, isClear } from "../change-view.ts";
 import type { ChartProps, Line } from "../chart.ts";
 import { duration, percent } from "../format.ts";
 import { outcomeOf } from "../judging/outcome.ts";
@@ -58,8 +58,6 @@ export interface RunTrend {
 const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
 /** This many runs are compared on each side. The narrow window avoids outliers. The wide one finds small changes. */
 const WIDTHS = [4, 12];
-/** A relative change smaller than this is not reported, however significant it is. */
-export const MIN_CHANGE = 0.05;
 
 /** `summaries` begins with the oldest run. */
 export function runTrend(summaries: readonly Summary[]): RunTrend {
@@ -109,7 +107,7 @@ function changesIn(points: readonly Point[], quantile: Quantile): LastingChange[
       const after = points.slice(at, at + width);
       const { change, rise, margin } = changeOf(before, after, noiseOf([before, after]), quantile);
       const score = Math.abs(rise) / margin;
-      if (change.isChance || score <= (best?.score ?? 0) || Math.abs(change.change ?? 1) < MIN_CHANGE) continue;
+      if (!isClear(change) || score <= (best?.score ?? 0)) continue;
       const { number, run } = points[at]!;
       best = { at, score, change: { number, run, ...change } };
     }

@@ -1,7 +1,17 @@
 // Says why a run has failed: its baselines, and its failed requests, calls and checks.
 
 import type { Failure, Baseline, Regression, Summary } from "../../core/summary-type.ts";
-import { changeText, figureName, sizeText } from "../change-view.ts";
+import {
+  byInterest,
+  changeText,
+  figureName,
+  isClear,
+  isOfFailures,
+  isOfPart,
+  plainText,
+  sizeOf,
+  sizeText,
+} from "../change-view.ts";
 import { commonClause } from "../examples.ts";
 import { causeOf, timesText } from "../failures.ts";
 import { counted } from "../format.ts";
@@ -12,12 +22,22 @@ import { isFailing } from "../state.ts";
 import { errorCount } from "./counts.ts";
 import { advised, MAX_QUOTED_CHARS, plain, type Reason } from "./reason.ts";
 
-export function baselineClause({ runs, worse, drift, blind }: Baseline): string {
+/** A run's verdict names an improvement by at least this fraction. */
+const LARGE_IMPROVEMENT = 0.25;
+
+export function baselineClause({ runs, worse, drift, blind, changes = [] }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
   if (worse.length === 0 && drift?.[0] !== undefined)
     return `${figureName(drift[0])} has become ${worseText(drift[0])} over several runs`;
-  if (worse.length === 0 && blind) return "the baselines are too few or too noisy to show even a 2x slowdown";
-  return `${worse.length === 0 ? "no " : ""}worse than ${counted(runs.length, "baseline")}`;
+  const against = `worse than ${counted(runs.length, "baseline")}`;
+  if (worse.length > 0) return against;
+  const gains = byInterest(changes.filter((one) => !one.isWorse && sizeOf(one) >= LARGE_IMPROVEMENT));
+  const gain = gains.find(isClear);
+  if (gain !== undefined) return `no ${against}, and ${plainText(gain)}`;
+  if (!blind) return `no ${against}`;
+  const doubt = "the baselines are too few or too noisy to show even a 2x slowdown";
+  const seeming = gains.find((one) => !isOfPart(one) && !isOfFailures(one));
+  return seeming === undefined ? doubt : `${plainText(seeming)}, but ${doubt}`;
 }
 
 function worseText({ change, noise }: Regression): string {

@@ -64,9 +64,11 @@ export function loadChanges({ changes = [] }: Summary): string[] {
 /** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
 export function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
-  const worse = baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText);
-  if (baseline.result === "none" && worse.length > 0) worse[0] += "; to fail such a run, give --max-worse";
-  return [...baseline.notes, ...worse];
+  const { result, notes, worse } = baseline;
+  if (result === "failed" || worse.length === 0) return notes;
+  const rest = worse.length > 1 ? `, and ${worse.length} figures are worse in all` : "";
+  const advice = result === "none" ? "; to fail such a run, give --max-worse" : "";
+  return [...notes, worseText(worse[0]!) + rest + advice];
 }
 
 export function overflow({ overflow }: Summary): string[] {

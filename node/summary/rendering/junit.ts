@@ -114,7 +114,7 @@ function claimCases(summary: Summary): Case[] {
 function baselineCases({ baseline }: Summary): Case[] {
   if (baseline === undefined) return [];
   const { result, worse, notes } = baseline;
-  const text = [...worse.map(changeText), ...notes].join("; ") || "no limit was set";
+  const text = [...worse.map((one) => changeText(one)), ...notes].join("; ") || "no limit was set";
   const failure = result === "failed" || result === "incomplete" ? text : null;
   return [{ name: "the run is no worse than its baseline", failure, skipped: result === "none" ? text : null }];
 }

@@ -2,9 +2,9 @@
 // target goes into code spans, the only construct in which neither site interprets links, mentions or markup.
 
 import { printable } from "../../common/printable.ts";
-import type { Metric, Summary } from "../../core/summary-type.ts";
+import type { Metric, MovedSeries, Summary } from "../../core/summary-type.ts";
 import { peakNote } from "../agents.ts";
-import { CHANGE_COLUMNS, changeCells, figureName, selectChanges } from "../change-view.ts";
+import { CHANGE_COLUMNS, changeCells, figureName, isJudged, selectChanges, unjudgedTexts } from "../change-view.ts";
 import { MOVED_TITLE, movedTexts } from "../comparing/moved.ts";
 import { commonText, spanText } from "../examples.ts";
 import { causeOf } from "../failures.ts";
@@ -28,6 +28,7 @@ import { runName } from "../run-name.ts";
 import { byGravity, rowName, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
+import { sentence } from "../words.ts";
 import { grafanaMarkdown } from "./grafana.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { subjectOf } from "./subject.ts";
@@ -40,11 +41,14 @@ const MAX_TEXT_LENGTH = 300;
 /** A finding of the verdict gets more room, because it ends with what to do. */
 const MAX_FINDING_LENGTH = 600;
 
-const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
+export const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
 
 /** Returns the report, ending with a line feed. It leaves out the samples and examples of failures, because job summaries are widely read. */
 export function markdown(summary: Summary): string {
-  const subject = [["name", [runName(summary)]] as const, ...subjectOf(summary)];
+  const subject = [
+    [summary.label === undefined ? "plan" : "label", [runName(summary)]] as const,
+    ...subjectOf(summary),
+  ];
   const blocks = [
     ...verdict(summary),
     subject.map(([label, entries]) => `**${label}** ${entries.map(code).join(", ")}`).join(" · "),
@@ -53,7 +57,7 @@ export function markdown(summary: Summary): string {
     ...warnings(summary),
     ...happenings(summary),
     ...thresholds(summary),
-    ...changes(summary),
+    ...baselineBlocks(summary),
     ...zones(summary),
     ...parts(summary),
     ...failures(summary),
@@ -73,17 +77,14 @@ function verdict(summary: Summary): string[] {
   ];
 }
 
-/** Returns the blocks of a comparison. Only one with a limit has a verdict. */
-export function comparisonBlocks(summary: Summary, hasLimit: boolean): string[] {
-  return [...(hasLimit ? [...verdict(summary), ...warnings(summary)] : []), ...changes(summary)];
-}
+export const verdictBlocks = (summary: Summary): string[] => [...verdict(summary), ...warnings(summary)];
 
 export function code(untrusted: string): string {
   return codeUpTo(untrusted, MAX_TEXT_LENGTH);
 }
 
 /** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */
-function codeUpTo(untrusted: string, maxLength: number): string {
+export function codeUpTo(untrusted: string, maxLength: number): string {
   const characters = [...printable(untrusted)];
   const text = characters.length > maxLength ? `${characters.slice(0, maxLength).join("")}…` : characters.join("");
   const fence = "`".repeat(1 + Math.max(0, ...(text.match(/`+/g) ?? []).map((run) => run.length)));
@@ -167,16 +168,21 @@ function thresholds(summary: Summary): string[] {
   ]);
 }
 
-function changes(summary: Summary): string[] {
+export function baselineBlocks(summary: Summary): string[] {
   const { baseline } = summary;
-  const selection = selectChanges(baseline?.changes ?? [], MAX_ROWS);
-  const moved = movedTexts(baseline?.moved).map((text) => `- ${code(text)}`);
+  const selection = selectChanges(baseline?.changes?.filter(isJudged) ?? [], MAX_ROWS);
   return [
     ...section("Against the baseline", CHANGE_COLUMNS, 1, selection, (one) =>
       changeCells(one).with(0, code(rowName(figureName(one), summary))),
     ),
-    ...(moved.length === 0 ? [] : [`### ${MOVED_TITLE}`, moved.join("\n")]),
+    ...unjudgedTexts(baseline?.changes).map(sentence),
+    ...movedBlocks(baseline?.moved),
   ];
+}
+
+export function movedBlocks(moved: readonly MovedSeries[] = []): string[] {
+  const items = movedTexts(moved).map((text) => `- ${code(text)}`);
+  return items.length === 0 ? [] : [`### ${MOVED_TITLE}`, items.join("\n")];
 }
 
 function failures(summary: Summary): string[] {

@@ -4,7 +4,15 @@
 import { traceUrlOf } from "../../common/trace-link.ts";
 import type { Change, Summary } from "../../core/summary-type.ts";
 import { peakNote } from "../agents.ts";
-import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges } from "../change-view.ts";
+import {
+  CHANGE_COLUMNS,
+  changeCells,
+  changeRow,
+  isJudged,
+  medianChangeOf,
+  selectChanges,
+  unjudgedTexts,
+} from "../change-view.ts";
 import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
 import { commonText, spanText } from "../examples.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "../failures.ts";
@@ -110,13 +118,10 @@ function facts(summary: Summary): Markup {
   return html`<dl class="facts">${all}</dl>`;
 }
 
-/** Returns the sections of a comparison. Only one with a limit has a verdict. */
-export function comparisonSections(summary: Summary, hasLimit: boolean): Markup[] {
-  return [
-    ...(hasLimit ? [banner(summary), ...drawNotes(element, summary)] : []),
-    ...changes(summary, MAX_ROWS),
-    ...chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
-  ];
+export const verdictSections = (summary: Summary): Markup[] => [banner(summary), ...drawNotes(element, summary)];
+
+export function baselineSections(summary: Summary): Markup[] {
+  return [...changes(summary, MAX_ROWS), ...chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved))];
 }
 
 function ticked(name: string, isGood: boolean): Markup {
@@ -164,15 +169,17 @@ function bars(summary: Summary): Markup {
 const barOf = (percent: number): Markup => html`<span class="bar"><span style="width:${percent}%"></span></span>`;
 
 function changes(summary: Summary, limit: number): Markup[] {
+  const { changes: all = [] } = summary.baseline ?? {};
   return tableOf(
     "Against the baseline",
     "figure",
     CHANGE_COLUMNS,
-    selectChanges(summary.baseline?.changes ?? [], limit),
+    selectChanges(all.filter(isJudged), limit),
     (one) => {
       const { figure, verdict, tone } = changeRow(one);
       return [rowName(figure, summary), ...changeCells(one).slice(1, -1), badge(verdict, tone)];
     },
+    unjudgedTexts(all),
   );
 }
 

@@ -242,12 +242,8 @@ function header(summary: Summary, style: Style): string[] {
   const lasted = duration(summary.durationSeconds * 1000);
   const state = summary.partial ? `${style.bad("partial")}, last seen ${stateText(summary)}` : stateText(summary);
   const run = `run ${style.strong(summary.run)}`;
-  return packed("  ", [
-    run,
-    `plan ${runName(summary)}`,
-    `${state} after ${lasted}`,
-    agentsText(summary, style, "agents "),
-  ]);
+  const name = `${summary.label === undefined ? "plan" : "label"} ${runName(summary)}`;
+  return packed("  ", [run, name, `${state} after ${lasted}`, agentsText(summary, style, "agents ")]);
 }
 
 function agentsText(summary: Summary, style: Style, label: string): string {

@@ -120,7 +120,7 @@ function warmUpBands({ warmUp }: Summary): Band[] {
 }
 
 /** A point is drawn at the end of its interval, as in Grafana. At its start, a line would move before the cause's mark. */
-function endsOf({ series, recent = [] }: Summary, points: readonly SeriesPoint[]): number[] {
+export function endsOf({ series, recent = [] }: Summary, points: readonly SeriesPoint[]): number[] {
   const widthS = intervalS(series.map(({ t }) => t));
   const isRecent = (t: number): boolean => recent.length > 0 && t >= recent[0]!.t;
   return points.map(({ t }, i) => Math.min(t + (isRecent(t) ? 1 : widthS), points[i + 1]?.t ?? Infinity));

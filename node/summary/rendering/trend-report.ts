@@ -5,9 +5,9 @@ import { lastingText, markOf, type RunTrend, trendCharts, trendNotes } from "../
 import { duration, percent, trim } from "../format.ts";
 import { html } from "../markup.ts";
 import { number, sentence } from "../words.ts";
-import { code, comparisonBlocks, table as markdownTable } from "./markdown.ts";
+import { baselineBlocks, code, table as markdownTable, verdictBlocks } from "./markdown.ts";
 import { chartGrid, pageOf, table } from "./page-parts.ts";
-import { comparisonSections } from "./page.ts";
+import { baselineSections, verdictSections } from "./page.ts";
 
 export const TREND_COLUMNS = ["run", "started (UTC)", "verdict", "rate", "failed", "med", "p(95)", "p(99)", "trend"];
 /** A report lists only this many of the newest changes. The JSON output lists all of them. */
@@ -37,23 +37,21 @@ export function trendFindings(trend: RunTrend): { text: string; tone: "good" | "
   ];
 }
 
-/** The last run, with its comparison with the runs before it. */
-type Gate = { readonly summary: Summary; readonly hasLimit: boolean } | null;
-
-export function trendMarkdown(trend: RunTrend, gate: Gate = null): string {
+/** `gated` is the last run with its verdict against the runs before it, if there is a limit. */
+export function trendMarkdown(trend: RunTrend, gated: Summary | null = null): string {
   const findings = trendFindings(trend).map(({ text }) => `- ${code(text)}`);
   const runs = markdownTable(TREND_COLUMNS, 3, trendRows(trend, code));
-  const blocks = gate === null ? [] : comparisonBlocks(gate.summary, gate.hasLimit);
+  const blocks = gated === null ? [] : [...verdictBlocks(gated), ...baselineBlocks(gated)];
   return `${blocks.map((block) => `${block}\n\n`).join("")}## Trend of ${code(trend.test)}\n\n${findings.join("\n")}\n\n${runs}\n`;
 }
 
-export function trendPage(summaries: readonly Summary[], trend: RunTrend, gate: Gate = null): string {
+export function trendPage(summaries: readonly Summary[], trend: RunTrend, gated: Summary | null = null): string {
   const title = `Trend of ${trend.test}`;
   const findings = trendFindings(trend).map(({ text, tone }) => html`<p class="notice ${tone}">${sentence(text)}</p>`);
   const rate = TREND_COLUMNS.indexOf("rate");
   const rows = trendRows(trend).map((row, i) => row.with(rate, number(trend.runs[i]!.rate)));
   return pageOf(title, null, [
-    ...(gate === null ? [] : comparisonSections(gate.summary, gate.hasLimit)),
+    ...(gated === null ? [] : [...verdictSections(gated), ...baselineSections(gated)]),
     html`<div class="heading"><h1>${title}</h1></div>${findings}`,
     chartGrid(trendCharts(summaries, trend)),
     ...table("Runs", TREND_COLUMNS, rows),
