@@ -74,7 +74,7 @@ export function checkFactor({ spec }: RunRecord, factor: number, operators: Oper
   const why = whyNotScaled(spec.plan, factor);
   if (why !== null)
     throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");
-  const refusal = operators.refusalOfFactor(factor);
+  const refusal = operators.refusalOfFactor(factor, spec.plan);
   if (refusal === null) return;
   const hint =
     "publish a plan with the highest rate you may need, signed by an operator, and scale it down, which needs no key";

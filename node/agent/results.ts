@@ -227,6 +227,7 @@ export class Results {
       {
         run: run.spec.id,
         plan: run.spec.plan.name,
+        ...(run.spec.plan.label !== undefined && { label: run.spec.plan.label }),
         state: runStateAt(run, now),
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),

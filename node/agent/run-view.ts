@@ -12,6 +12,7 @@ export interface RunView {
   /** The run's id. A stored run is listed as `ID~TIME` if a later run has reused its id. */
   readonly run: string;
   readonly plan: string;
+  readonly label?: string;
   readonly state: RunState;
   readonly startsAt: string | null;
   /** The run's current rate is its planned rate multiplied by this factor. */

@@ -72,6 +72,7 @@ const RUN = { run: TEXT, plan: TEXT, startsAt: TIME, ...WAITING };
 const LISTED_RUN = {
   ...RUN,
   state: TEXT,
+  label: { ...TEXT, description: "The name that the user has given the run" },
   factor: NUMBER,
   owner: { ...TEXT, description: "Who has published the run, if that is known" },
   target: { ...TEXT, description: "Its first target; that of a script is present once the run has ended" },

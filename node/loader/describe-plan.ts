@@ -5,6 +5,7 @@ import { printable } from "../common/printable.ts";
 import { threadsNeeded } from "../engine/threads/vu-limit.ts";
 import { durationMs } from "../plan/schedule/duration.ts";
 import { iterationsOf, iterationsText, loadText } from "../plan/schedule/load-text.ts";
+import { atOwnFactor } from "../plan/schedule/vu-time.ts";
 import { isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
 import { isHttpTarget } from "../plan/syntax/url.ts";
@@ -27,7 +28,8 @@ export interface Description {
   readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
 }
 
-export function describePlan(plan: Plan, basePath = ""): Description {
+export function describePlan(written: Plan, basePath = ""): Description {
+  const plan = atOwnFactor(written);
   const counts = plan.scenarios.map((scenario) => iterationsOf(scenario.executor));
   return {
     name: plan.name,

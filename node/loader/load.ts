@@ -9,6 +9,7 @@ import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";
 import { type LoadedPlan, parseOrThrow } from "./files/plan-file.ts";
 import { refuseForeign } from "./foreign.ts";
+import { factorWarnings } from "./mix.ts";
 import { blamingFlags, checkLoadFlags, HINTS_FOR_FILES, refuseGiven } from "./options/checks.ts";
 import type { SourceValues } from "./options/source-options.ts";
 import { type Document, overrideSettings } from "./overrides.ts";
@@ -93,7 +94,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =
     text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, input.shownName, null));
-  for (const warning of renewalWarningsOf(plan)) context.warn(warning);
+  for (const warning of [...renewalWarningsOf(plan), ...factorWarnings(plan)]) context.warn(warning);
   const notice = source.proxiesIn === undefined ? proxyNotice(plan, context.env) : null;
   if (notice !== null) context.warn(notice);
   const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);

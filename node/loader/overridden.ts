@@ -3,6 +3,7 @@
 import type { Plan } from "../plan/types.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";
+import { mixWarning } from "./mix.ts";
 import type { SourceValues } from "./options/source-options.ts";
 import { awaitedLoadWarning, type Document, overrideIterations, overrideLoad, overrideTags } from "./overrides.ts";
 import type { Context, Read } from "./source.ts";
@@ -25,4 +26,6 @@ export function applyLoadFlags(
   if (iterations !== null) overrideIterations(document, plan, iterations, values);
   const warning = iterations === null ? overrideLoad(document, plan, file, values) : awaitedLoadWarning(plan);
   if (warning !== null) context.warn(warning);
+  const ofMix = mixWarning(plan, iterations, values.vus ?? null);
+  if (ofMix !== null) context.warn(ofMix);
 }

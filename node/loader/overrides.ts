@@ -4,6 +4,7 @@ import { usageError } from "../common/errors.ts";
 import { isTraceLink, TRACE_LINK_RULE } from "../common/trace-link.ts";
 import { executorDurationMs } from "../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
+import { peakRateOf } from "../plan/schedule/scaling.ts";
 import { lastScenariosOf } from "../plan/schedule/sequence.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
 import { FOREVER, FOREVER_MS, isForever } from "../plan/syntax/forever.ts";
@@ -78,9 +79,9 @@ export function refuseCleanupAsLoad(plan: Plan, what: string): void {
 
 /** Any other scenario that others wait for may be the load that the user means. */
 const isSeeding = ({ executor, after }: Scenario): boolean => hasFixedIterations(executor) && after === undefined;
-const namesOf = (scenarios: readonly Scenario[]): string => scenarios.map(({ name }) => name).join(", ");
+export const namesOf = (scenarios: readonly Scenario[]): string => scenarios.map(({ name }) => name).join(", ");
 const lengthMsOf = ({ executor }: Scenario): number => executorDurationMs(executor);
-const isPaced = (one: Scenario): one is Scenario & { executor: ArrivalRateExecutor } => "curve" in one.executor;
+export const isPaced = (one: Scenario): one is Scenario & { executor: ArrivalRateExecutor } => "curve" in one.executor;
 
 /** --rate also finds a plan's only rate in a scenario that others wait for. */
 function overridePaced(document: Document, plan: Plan, file: string, values: SourceValues): string | null {
@@ -89,14 +90,14 @@ function overridePaced(document: Document, plan: Plan, file: string, values: Sou
   const paced = (load.some(isPaced) ? load : plan.scenarios).filter(isPaced);
   if (paced.length !== 1) {
     const message = `--rate needs exactly one arrival-rate scenario; ${file} has ${paced.length}`;
-    throw usageError(message, `Set the rates in ${file}.`);
+    throw usageError(message, `Multiply the whole test with --factor, or set the rates in ${file}.`);
   }
   const { name, executor } = paced[0]!;
   const timeFactor = duration === null ? 1 : duration / executorDurationMs(executor);
   scaleArrivals(document.scenarios[name]!, executor, rate, timeFactor);
   const others = plan.scenarios.filter((one) => one.name !== name && (load.includes(one) || !isSeeding(one)));
   if (others.length === 0) return null;
-  return `--rate and --duration change only the arrival-rate scenario; ${namesOf(others)} will run as written`;
+  return `--rate and --duration change only the arrival-rate scenario; ${namesOf(others)} will run as written${rate === null ? "" : ", whereas --factor multiplies all"}`;
 }
 
 /** Scales a rate curve so that its peak is `rate`. The old peak is never zero, because a plan without load is invalid. */
@@ -205,8 +206,8 @@ function replaceByUsers(
   if (durationMs === null && scenarios.some(({ executor }) => "iterations" in executor))
     throw usageError("--vus needs --duration here", "The plan has no length. Give it one, or --iterations.");
   const lengthMs = durationMs ?? Math.max(...scenarios.map(endMsOf));
-  replaceExecutors(document, scenarios, (weights, i) => {
-    const share = divide(vus, weights)[i]!;
+  replaceExecutors(document, scenarios, (i) => {
+    const share = sharesOf(vus, scenarios)[i]!;
     return usersOf(share, spawnRate === null ? null : (spawnRate * share) / vus, lengthMs);
   });
 }
@@ -224,30 +225,27 @@ export function overrideIterations(document: Document, plan: Plan, iterations: n
       `--iterations and --vus must be at least ${length}`,
       "Every scenario needs a user and an iteration.",
     );
-  replaceExecutors(document, scenarios, (weights, i) => {
-    const share = divide(iterations, weights)[i]!;
+  replaceExecutors(document, scenarios, (i) => {
+    const share = sharesOf(iterations, scenarios)[i]!;
     const maxDuration =
       duration === null ? document.scenarios[scenarios[i]!.name]!["maxDuration"] : formatDuration(duration);
     return {
       executor: "shared-iterations",
-      vus: Math.min(share, divide(vus, weights)[i]!),
+      vus: Math.min(share, sharesOf(vus, scenarios)[i]!),
       iterations: share,
       maxDuration,
     };
   });
 }
 
-/** Gives each scenario a new executor that waits only for `startAfter`. `weights` are their shares of the original load. */
+/** Gives each scenario a new executor that waits only for `startAfter`. */
 export function replaceExecutors(
   document: Document,
   scenarios: readonly Scenario[],
-  executorOf: (weights: readonly number[], index: number) => Written,
+  executorOf: (index: number) => Written,
 ): void {
-  // A rate cannot be compared with a number of users, so if the plan has both, all scenarios get equal weights.
-  const isMixed = new Set(scenarios.map(({ executor }) => "curve" in executor)).size > 1;
-  const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
   for (const [i, { name, after }] of scenarios.entries()) {
-    const executor = executorOf(weights, i);
+    const executor = executorOf(i);
     const dropped = [
       ...EXECUTOR_KEYS,
       ...(after === undefined ? ["startTime"] : []),
@@ -258,16 +256,18 @@ export function replaceExecutors(
   }
 }
 
-function peakOf(executor: Executor): number {
-  if ("curve" in executor)
-    return Math.max(executor.curve.startPerSecond, ...executor.curve.stages.map((stage) => stage.targetPerSecond));
+export function peakOf(executor: Executor): number {
+  if ("curve" in executor) return peakRateOf(executor.curve);
   return "vus" in executor
     ? executor.vus
     : Math.max(executor.startVUs, ...executor.stages.map((stage) => stage.target));
 }
 
-/** Divides `total` into whole numbers in proportion to the weights. Each number is at least 1. */
-function divide(total: number, weights: readonly number[]): number[] {
+/** Divides `total` into whole numbers in proportion to the scenarios' peaks. Each number is at least 1. */
+export function sharesOf(total: number, scenarios: readonly Scenario[]): number[] {
+  // A rate cannot be compared with a number of users, so if the plan has both, all scenarios get equal weights.
+  const isMixed = new Set(scenarios.map(isPaced)).size > 1;
+  const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
   const sum = weights.reduce((a, b) => a + b, 0);
   const exact = weights.map((weight) => (total * weight) / sum);
   const shares = exact.map((share) => Math.max(1, Math.floor(share)));
@@ -289,18 +289,26 @@ export function overrideSettings(document: Document, values: SourceValues): void
   if (typeof values.proxy === "string")
     document["proxy"] = values.proxy.includes("://") ? values.proxy : `http://${values.proxy}`;
   if (typeof values["local-ips"] === "string") overrideLocalAddresses(document, values["local-ips"]);
-  overrideStart(document, values);
-  overrideSamples(document, values);
-  if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
   if (typeof values["max-connection-age"] === "number") {
     needOwnClient(document, "--max-connection-age");
     document["maxConnectionAge"] = formatDuration(values["max-connection-age"]);
   }
-  if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];
   if (typeof values["renew-every"] === "number") overrideRenewal(document, values["renew-every"]);
-  overrideWarmUp(document, values);
   overrideTrace(document, values);
+  overrideRun(document, values);
+}
+
+/** Applies the flags that concern the run as a whole, whichever tool sends its load. */
+export function overrideRun(document: Written, values: SourceValues): void {
+  if (typeof values.label === "string") document["label"] = values.label;
+  if (values.factor === 1) delete document["factor"];
+  else if (typeof values.factor === "number") document["factor"] = values.factor;
+  if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
+  if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];
+  if (values["no-samples"]) document["samples"] = false;
+  overrideStart(document, values);
+  overrideWarmUp(document, values);
 }
 
 export function overrideStart(document: Written, { "min-agents": minAgents, queue }: SourceValues): void {
@@ -309,10 +317,6 @@ export function overrideStart(document: Written, { "min-agents": minAgents, queu
 }
 
 /** `--warm-up 0` removes the key, so that the plan also runs on agents that do not know it. */
-export function overrideSamples(document: Written, values: SourceValues): void {
-  if (values["no-samples"]) document["samples"] = false;
-}
-
 export function overrideWarmUp(document: Record<string, unknown>, { "warm-up": warmUpMs }: SourceValues): void {
   if (warmUpMs === 0) delete document["warmUp"];
   else if (typeof warmUpMs === "number") document["warmUp"] = formatDuration(warmUpMs);

@@ -105,6 +105,7 @@ export const LIMITS = {
   protoFields: 500,
   /** The maximum number of fields in all protobuf types together. Every agent builds the types several times. */
   protoFieldsInAll: 5_000,
+  labelLength: 100,
   nameLength: 200,
   regexLength: 500,
   minAgents: 100_000,

@@ -90,6 +90,9 @@ export interface Plan extends Traits {
   readonly maxConnectionAgeMs?: number;
   /** The response header, in lower case, that names the instance of the target. By default its address does. */
   readonly backendHeader?: string;
+  readonly label?: string;
+  /** The run starts scaled by this factor. `scenarios` has the load as it was written. */
+  readonly factor?: number;
   /** If false, the results keep no headers and nothing of a body. */
   readonly samples?: false;
   /** What starts within this time after the start of the run is left out of thresholds, tables and comparisons. */

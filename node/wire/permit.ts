@@ -14,7 +14,7 @@ import {
 import { orElse } from "../common/or-else.ts";
 import type { RunRecord, RunSpec } from "../core/records.ts";
 import { keyedId } from "../core/runs/runs.ts";
-import { withScaling } from "../core/runs/scale-factors.ts";
+import { firstScaling, withScaling } from "../core/runs/scale-factors.ts";
 import type { BlobRef } from "../plan/types.ts";
 
 /** The fields that an operator signs in a permit. */
@@ -140,17 +140,17 @@ export class Operators {
    * Returns the reason why a run may not be scaled by `factor`, or null if it may. Like a stop, scaling down needs no
    * permit.
    */
-  refusalOfFactor(factor: number): string | null {
-    return this.areRequired && factor > 1 ? "its rate is higher than what was signed" : null;
+  refusalOfFactor(factor: number, { factor: signed = 1 }: RunSpec["plan"]): string | null {
+    return this.areRequired && factor > signed ? "its rate is higher than what was signed" : null;
   }
 
   /** Removes a run's rate changes if any exceeds the signed rate. The rest of the run record still applies. */
   withPermitted(run: RunRecord): RunRecord {
     const factors = run.control.scaling?.factors ?? [];
-    const why = this.refusalOfFactor(Math.max(1, ...factors.map(({ factor }) => factor)));
+    const why = this.refusalOfFactor(Math.max(0, ...factors.map(({ factor }) => factor)), run.spec.plan);
     if (why === null) return run;
     this.refuse(run.spec.id, why);
-    return { spec: run.spec, control: withScaling(run.control, undefined) };
+    return { spec: run.spec, control: withScaling(run.control, firstScaling(run.spec.plan)) };
   }
 
   /** Returns a peer's run as this agent may keep it. If it is not permitted, it has a `refusal`, which is also reported. */

@@ -53,6 +53,7 @@ const NIGHTLY_GROUPS = {
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,
   grafana: /^test\/dashboards\/judge\//,
+  mixes: /^test\/cli\/breakpoint\//,
   bench: /^test\/bench\//,
   others: /^/,
 };

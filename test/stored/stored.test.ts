@@ -122,7 +122,7 @@ for (const release of RELEASES)
     // Only users' programs read this format, so today's writer must give the same fields for the same steps.
     it("the result of a breakpoint search has no field that today's lacks", () => {
       const stored = readJson(at("breakpoint.json"));
-      assert.partialDeepStrictEqual(breakpointOf(stored.plan, stored.steps, stored.maxRate, false), stored);
+      assert.partialDeepStrictEqual(breakpointOf(stored.plan, stored.steps, stored.maxRate, "max-load"), stored);
     });
 
     if (!isAtLeast(5)) return;

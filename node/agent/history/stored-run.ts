@@ -69,6 +69,7 @@ export const ENTRY = v.object({
   ...COPY.entries,
   view: v.object({
     plan: v.string(),
+    label: v.exactOptional(v.string()),
     state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
     startsAt: v.nullable(v.string()),
     factor: v.number(),
@@ -132,6 +133,7 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
   const { run, plan, state, startedAt, changes, verdict, durationSeconds, requests } = summary;
   const view = {
     plan: plan.slice(0, MAX_ID_LENGTH),
+    ...(summary.label !== undefined && { label: summary.label.slice(0, MAX_ID_LENGTH) }),
     state,
     startsAt: startedAt?.slice(0, MAX_ID_LENGTH) ?? null,
     factor: changes?.at(-1)?.factor ?? 1,

@@ -1,6 +1,6 @@
 // Defines the options of `loadswarm breakpoint`.
 
-import { INPUTS, QUEUE, REQUEST } from "../../loader/options/source-options.ts";
+import { FACTOR, INPUTS, LABEL, QUEUE, REQUEST } from "../../loader/options/source-options.ts";
 import { flag, option, type OptionSpec } from "../../loader/options/spec.ts";
 import {
   AGENTS,
@@ -16,10 +16,13 @@ import {
 import { PUSH } from "./push-options.ts";
 
 export const BREAKPOINT = [
-  flag("rate", "number", "START", "iterations per second in the first step", { default: 50, min: 0.001 }),
+  flag("rate", "number", "START", "iterations per second in the first step (default: 50)", { min: 0.001 }),
   option("max-rate", "number", "R", "never go above this rate", { default: 50_000, min: 0.001 }),
-  flag("vus", "integer", "START", "users of a locustfile in the first step (default: 10)", { min: 1 }),
-  flag("max-vus", "integer", "N", "never go above this many users of a locustfile (default: 10000)", { min: 1 }),
+  flag("vus", "integer", "START", "users in the first step (default: 10)", { min: 1 }),
+  flag("max-vus", "integer", "N", "never go above this many users (default: 10000)", { min: 1 }),
+  { ...FACTOR, value: "START", help: "multiple of the test's load in the first step" },
+  option("max-steps", "integer", "N", "end after this many steps", { default: 10, min: 1, max: 100 }),
+  LABEL,
   option("step-duration", "duration", "TIME", "length of each step", { default: 10_000, min: 1000 }),
   option("recovery", "duration", "TIME", "pause after a step that failed (default: half a step)"),
   { ...TO, default: null, help: "k8s://NAMESPACE or API URL of the swarm that sends the load (default: this machine)" },

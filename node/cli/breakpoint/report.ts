@@ -8,14 +8,17 @@ import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { html } from "../../summary/markup.ts";
 import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "../../summary/rendering/page-parts.ts";
 import { textTable } from "../output/text-table.ts";
-import { highestPassOf, overruled } from "./search.ts";
+import { maxFlagOf } from "./range.ts";
+import { type Ending, PRECISION, highestPassOf, overruled } from "./search.ts";
 import { type Breakpoint, firstFailingOf, type Step } from "./verdict.ts";
 
 const BAR_COLUMNS = 16;
 
 const perSecond = (rate: number): string => `${trim(rate)}/s`;
-const loadText = (load: number, { unit }: Pick<Step, "unit">): string =>
-  unit === undefined ? perSecond(load) : `${Math.round(load)} ${load === 1 ? "user" : unit}`;
+export function loadText(load: number, { unit }: Pick<Step, "unit">): string {
+  if (unit === undefined) return perSecond(load);
+  return unit === "factor" ? `${trim(load)} times this plan` : `${Math.round(load)} ${load === 1 ? "user" : unit}`;
+}
 const failedText = ({ failedFraction }: Step): string => percent(failedFraction);
 const resultText = ({ passed, limitedBy }: Step): string =>
   passed ? "passed" : limitedBy === "target" ? "failed" : limitedBy!;
@@ -34,26 +37,41 @@ export function stepLine(step: Step, number: number): string {
   return printable(`step ${number}: ${step.passed ? "✓" : "✗"} ${figures}${step.passed ? "" : ` (${reason})`}`);
 }
 
-/** Says a load with its unit, and with the requests that it stands for. */
-function amountText(load: number, { unit, steps }: Breakpoint): string {
-  const step = steps.findLast(({ rate }) => rate === load)!;
-  const requests = `${Number(step.requestsPerSecond.toPrecision(3))} requests/s`;
-  return `${unit === undefined ? `${trim(load)} iterations/s` : loadText(load, step)} (${requests})`;
+/** Says a load or two with their unit, and with the requests that they stand for. */
+function amountText(loads: readonly number[], { unit, steps }: Breakpoint): string {
+  // A target that fails holds its users up and cuts journeys short, so the lower load gives the requests for both.
+  const step = steps.findLast(({ rate }) => rate === loads[0])!;
+  const requests = loads.map((load) => Number(((step.requestsPerSecond * load) / step.rate).toPrecision(3)));
+  const last = unit === undefined ? `${trim(loads.at(-1)!)} iterations/s` : loadText(loads.at(-1)!, step);
+  return `${[...loads.slice(0, -1).map((load) => trim(load)), last].join(" to ")} (${requests.join(" to ")} requests/s)`;
+}
+
+/** The last line of every search. */
+export function endingText({ endedBy, steps, unit, ceiling }: Breakpoint): string[] {
+  const reasons: Record<Ending, string> = {
+    precision: `it had a passing and a failing step within ${100 * PRECISION} % of each other`,
+    "max-steps": `it had taken ${counted(steps.length, "step")} (--max-steps)`,
+    "max-load": `a higher step would exceed ${ceiling ?? maxFlagOf(unit)}`,
+    "min-load": "even its lowest load failed",
+    "whole-users": "no load nearer to the limit keeps the test's mix with whole users",
+    interrupted: "it was interrupted",
+    error: "a step could not be run or judged",
+  };
+  return endedBy === undefined ? [] : [`The search ended because ${reasons[endedBy]}.`];
 }
 
 function conclusion(breakpoint: Breakpoint): string[] {
-  const { sustainedRate, limitedBy, firstToFail, partial, steps, unit } = breakpoint;
+  const { sustainedRate, limitedBy, firstToFail, steps, unit } = breakpoint;
   const noun = unit === undefined ? "rate" : "load";
-  const flag = breakpoint.ceiling ?? (unit === undefined ? "--max-rate" : "--max-vus");
-  const range = rangeText(breakpoint, (load) => amountText(load, breakpoint));
-  const lines = [
-    ...(partial ? ["The search was interrupted."] : []),
-    ...(range === null ? [] : [`The limit lies ${range}.`]),
-  ];
+  const flag = breakpoint.ceiling ?? maxFlagOf(unit);
+  const range = rangeText(breakpoint);
+  const lines = range === null ? [] : [`The limit is ${range}.`];
   if (sustainedRate === 0) lines.push(`No ${noun} was sustained.`);
-  else lines.push(`The highest sustained ${noun} is ${amountText(sustainedRate, breakpoint)}.`);
+  else lines.push(`The highest sustained ${noun} is ${amountText([sustainedRate], breakpoint)}.`);
   lines.push(...dissentTexts(breakpoint));
-  if (limitedBy === "max-rate") return [...lines, `The limit is above ${flag}.`];
+  // Whole users can keep the last step well below the maximum.
+  if (limitedBy === "max-rate" && sustainedRate >= (1 - PRECISION) * breakpoint.maxRate)
+    return [...lines, `The limit is above ${flag}.`];
   const failing = firstFailingOf(steps, breakpoint);
   if (failing === undefined) return lines;
   lines.push(`The first failing ${noun} is ${loadText(failing.rate, failing)}: ${failing.reason}.`);
@@ -79,11 +97,11 @@ function dissentTexts(breakpoint: Breakpoint): string[] {
 }
 
 /** Returns null unless the target was the limit, because otherwise the range is not the target's. */
-function rangeText({ range, limitedBy }: Breakpoint, format: (load: number) => string): string | null {
-  const [from, to] = range;
-  if (limitedBy !== "target") return null;
-  if (to === null) return from === 0 ? null : `above ${format(from)}`;
-  return from === 0 ? `below ${format(to)}` : `between ${format(from)} and ${format(to)}`;
+function rangeText(breakpoint: Breakpoint): string | null {
+  const [from, to] = breakpoint.range;
+  if (breakpoint.limitedBy !== "target") return null;
+  if (to === null) return from === 0 ? null : `above ${amountText([from], breakpoint)}`;
+  return from === 0 ? `below ${amountText([to], breakpoint)}` : amountText([from, to], breakpoint);
 }
 
 function certaintyText({ confirmed, firstFailingRate, steps }: Breakpoint): string {
@@ -121,12 +139,12 @@ export function breakpointText(breakpoint: Breakpoint): string {
     rows.length === 0
       ? ""
       : `\n${textTable([breakpoint.unit === undefined ? "RATE" : "LOAD", "P95", "FAILED", "RESULT"], rows)}`;
-  const lines = [...conclusion(breakpoint), ...movedLines(breakpoint.moved)];
+  const lines = [...conclusion(breakpoint), ...movedLines(breakpoint.moved), ...endingText(breakpoint)];
   return `${chart}\n${lines.map(printable).join("\n")}\n`;
 }
 
 export function breakpointPage(breakpoint: Breakpoint): string {
-  const { plan, steps, sustainedRate } = breakpoint;
+  const { label, plan, steps, sustainedRate } = breakpoint;
   const rows = steps.map((step, i) => [
     `${i + 1}${step.passed ? "" : `: ${step.reason}`}`,
     loadText(step.rate, step),
@@ -143,7 +161,7 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     values: sorted.map((step) => step[figure]),
   });
   const sustained = `${loadText(sustainedRate, breakpoint)} sustained`;
-  const range = rangeText(breakpoint, (load) => loadText(load, breakpoint));
+  const range = rangeText(breakpoint);
   const axis = {
     atS: sorted.map(({ rate }) => rate),
     marks: [{ atS: sustainedRate, label: "sustained", text: sustained, colour: "green" } as const],
@@ -154,9 +172,9 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     { ...axis, title: "Response times", lines: times, format: duration },
     { ...axis, title: "Failures", lines: [line("failures", "failedFraction", "red")], format: percent },
   ];
-  return pageOf(`${plan}: breakpoint`, null, [
-    html`<div class="heading"><h1>${plan} ${badge(range === null ? sustained : `limit ${range}`, "")}</h1></div>`,
-    html`<ul class="notice problems">${conclusion(breakpoint).map((text) => html`<li>${text}</li>`)}</ul>`,
+  return pageOf(`${label ?? plan}: breakpoint`, null, [
+    html`<div class="heading"><h1>${label ?? plan} ${badge(range === null ? sustained : `limit ${range}`, "")}</h1></div>`,
+    html`<ul class="notice problems">${[...conclusion(breakpoint), ...endingText(breakpoint)].map((text) => html`<li>${text}</li>`)}</ul>`,
     chartGrid(steps.length === 0 ? [] : charts),
     ...chartSection(MOVED_TITLE, movedCharts(breakpoint.moved, "at the limit", "at a lower load")),
     ...table("Steps", ["step", "rate", "achieved", "requests", "med", "p(95)", "p(99)", "failures", "result"], rows),

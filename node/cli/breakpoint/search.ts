@@ -1,13 +1,10 @@
 // Chooses the rate of each step in the search for the highest rate that a target sustains.
 
-import { usageError } from "../../common/errors.ts";
-import { type Ceiling, ceilingText } from "../../plan/schedule/ceilings.ts";
-import type { Plan } from "../../plan/types.ts";
-import { toolOf } from "../tools.ts";
+import { type Range, nearestLoad, rounded } from "./range.ts";
 
 /** The search ends when the highest passing rate is within this fraction of the lowest failing rate. */
-const PRECISION = 0.04;
-/** The search reaches `maxRate` in at most this many increases. Of twelve steps, that leaves five for bisecting. */
+export const PRECISION = 0.04;
+/** The search reaches `maxRate` in at most this many increases. Of ten steps, that leaves at least two for bisecting. */
 const MAX_RAISES = 6;
 /** A target that fails even at this fraction of the starting rate is considered down. */
 const MIN_FRACTION_OF_START = 1 / 64;
@@ -19,8 +16,6 @@ const MAX_FRACTION_FOR_OUTLIER = 0.8;
  */
 const DRIFT = 1.05;
 const DRIFT_IF_BUSY = 1.2;
-/** A target whose results keep contradicting each other is not tried for longer. */
-const MAX_STEPS = 30;
 
 export interface Tried {
   readonly rate: number;
@@ -39,45 +34,20 @@ export interface Bounds {
   readonly firstFailingRate: number | null;
 }
 
-/** The load at which the search starts, and its upper limit. Both are rates, or numbers of users for a locustfile. */
-export interface Range {
-  readonly start: number;
-  readonly max: number;
-  readonly isUsers: boolean;
-  /** Names the ceiling of the swarm that has lowered `max`. */
-  readonly ceiling?: string;
-}
+/** What has ended a search. `whole-users` means that no load between its bounds keeps the test's mix. */
+export type Ending = "precision" | "max-steps" | "max-load" | "min-load" | "whole-users" | "interrupted" | "error";
 
-type RangeFlags = Record<"rate" | "max-rate", number> & Record<"vus" | "max-vus", number | null>;
-
-/** @throws LoadswarmError USAGE */
-export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus": maxVus }: RangeFlags): Range {
-  if (toolOf(plan).hooks?.().withUsers === undefined) {
-    if ((vus ?? maxVus) === null) return { start: rate, max: maxRate, isUsers: false };
-    throw usageError("--vus and --max-vus are only for a locustfile", "Use --rate and --max-rate.");
-  }
-  const max = maxVus ?? Math.max(10_000, vus ?? 0);
-  const start = vus ?? Math.min(10, max);
-  if (start <= max) return { start, max, isUsers: true };
-  throw usageError("--max-vus is below --vus", "The search starts at --vus and goes up.");
-}
-
-/** Ends a search at the swarm's ceiling. A start above that stays, so that the swarm refuses it. */
-export function withinCeilings(range: Range, ceilings: readonly Ceiling[]): Range {
-  const ceiling = ceilings.find(({ kind }) => kind === (range.isUsers ? "vus" : "rate"));
-  if (ceiling === undefined || ceiling.limit >= range.max) return range;
-  return { ...range, max: Math.max(range.start, ceiling.limit), ceiling: ceilingText(ceiling) };
-}
-
-/** Returns the number of users for the next step, or null at the end. `servedRate` is no guide to that number. */
-function nextUsers(steps: readonly Tried[], start: number, max: number): number | null {
-  const next = nextRate(
+/** Works like `nextRate` in any unit. `servedRate` is no guide to a load that has users. */
+function choose(steps: readonly Tried[], range: Range): number | null {
+  if (range.unit === undefined || steps.length === 0) return nextRate(steps, range.start, range.max);
+  const wanted = nextRate(
     steps.map((step) => ({ ...step, servedRate: 0 })),
-    start,
-    max,
+    range.start,
+    range.max,
   );
-  const users = next === null ? null : Math.max(1, Math.round(next));
-  return steps.some(({ rate }) => rate === users) ? null : users;
+  const { sustainedRate, firstFailingRate } = boundsOf(steps);
+  const high = firstFailingRate === null ? range.max : Math.min(range.max, firstFailingRate * (1 - PRECISION / 4));
+  return wanted === null ? null : nearestLoad(range, wanted, sustainedRate * (1 + PRECISION / 4), high);
 }
 
 export function highestPassOf(steps: readonly Tried[]): number {
@@ -134,21 +104,35 @@ export function boundsOf(steps: readonly Tried[]): Bounds {
  * Returns the load of the next step, or null at the end. The search goes on above a load that has passed even once. It
  * repeats the failure that ends its rise, and in the end the steps on both sides of the limit.
  */
-export function nextLoad(steps: readonly Tried[], { start, max, isUsers }: Range): number | null {
-  if (steps.length >= MAX_STEPS) return null;
-  const standing = steps.filter(({ rate, passed }) => passed || rate > highestPassOf(steps));
+export function nextLoad(steps: readonly Tried[], range: Range): number | null {
+  if (steps.length >= range.maxSteps) return null;
+  const standing = standingOf(steps);
   const failures = standing.filter(({ passed }) => !passed);
   if (failures.length === 1) return failures[0]!.rate;
   const { sustainedRate, firstFailingRate } = boundsOf(steps);
   const deciding = firstFailingRate === null ? [] : [boundsOf(standing).firstFailingRate, sustainedRate];
-  const choose = isUsers ? nextUsers : nextRate;
   // A load that both passed and failed may lie far above the last one that only passed, so that gap is searched too.
   const hasGap = sustainedRate < MAX_FRACTION_FOR_OUTLIER * (firstFailingRate ?? 0);
   const aroundGap = steps.filter(({ rate, passed }) => rate === (passed ? sustainedRate : firstFailingRate));
-  const next = choose(standing, start, max) ?? (hasGap ? choose(aroundGap, start, max) : null);
-  const bound = Math.min(max, (isUsers ? Math.ceil : rounded)(highestLimitOf(steps) * (1 + PRECISION)));
+  const next = choose(standing, range) ?? (hasGap ? choose(aroundGap, range) : null);
+  const highest = highestLimitOf(steps);
+  const bound = nearestLoad(range, Math.min(range.max, rounded(highest * (1 + PRECISION))), highest, range.max);
   const lacksBound = limitRangeOf(steps)[1] === null && triesAt(steps, bound) === 0;
   return next ?? deciding.find((rate) => triesAt(steps, rate) === 1) ?? (lacksBound ? bound : null);
+}
+
+/** Leaves out the failures at or below a load that has passed. */
+function standingOf(steps: readonly Tried[]): Tried[] {
+  return steps.filter(({ rate, passed }) => passed || rate > highestPassOf(steps));
+}
+
+/** Says why `nextLoad` has no further step. */
+export function endingOf(steps: readonly Tried[], range: Range): Ending {
+  if (nextLoad(steps, { ...range, maxSteps: Infinity }) !== null) return "max-steps";
+  const { sustainedRate: low, firstFailingRate: high } = boundsOf(standingOf(steps));
+  if (high === null) return "max-load";
+  if (high - low <= PRECISION * high) return "precision";
+  return high <= range.start * MIN_FRACTION_OF_START ? "min-load" : "whole-users";
 }
 
 /** Returns the next rate to try after steps that agree with each other, or null if the limit is known closely enough. */
@@ -165,8 +149,4 @@ export function nextRate(steps: readonly Tried[], startRate: number, maxRate: nu
   const guesses = [0.98, 1.02].map((factor) => rounded(servedRate * factor));
   const guess = guesses.find((rate) => rate > low * (1 + PRECISION / 4) && rate < high * (1 - PRECISION));
   return guess ?? rounded(low === 0 ? high / 4 : Math.sqrt(low * high));
-}
-
-function rounded(rate: number): number {
-  return Number(rate.toPrecision(3));
 }

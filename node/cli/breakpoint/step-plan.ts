@@ -1,11 +1,21 @@
-// Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant rate, without the
+// Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant load, without the
 // thresholds that depend on the rate. The scenarios that others start after get a plan of their own, which runs once.
 
-import { type Document, overrideStart, overrideWarmUp, replaceExecutors } from "../../loader/overrides.ts";
+import {
+  type Document,
+  overrideStart,
+  overrideWarmUp,
+  isPaced,
+  peakOf,
+  replaceExecutors,
+  usersOf,
+} from "../../loader/overrides.ts";
 import { lastScenariosOf } from "../../plan/schedule/sequence.ts";
+import { scaledVus } from "../../plan/schedule/vu-time.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Scenario, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
+import type { Range } from "./range.ts";
 
 /** Returns true for a lower bound on a count or throughput, which would fail whenever the search tries a low rate. */
 function dependsOnRate(
@@ -32,7 +42,7 @@ export class StepPlan {
     this.#plan = plan;
     this.#load = lastScenariosOf(plan);
     this.earlier = plan.scenarios.filter((one) => !this.#load.includes(one)).map(({ name }) => name);
-    const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
+    const { thresholds = {}, start: _start, factor: _factor, ...rest } = JSON.parse(document) as Document;
     const leftOut: string[] = [];
     // Index of the next entry of `plan.thresholds`, which lists the thresholds in the same order as the document.
     let next = 0;
@@ -61,25 +71,26 @@ export class StepPlan {
     return JSON.stringify({ ...document, thresholds: this.#earlierThresholds });
   }
 
-  /** Returns the plan document for one step. `rate` is the total iterations per second, or the number of users. */
-  at(rate: number, measuredMs: number, delayMs = 0): string {
+  /** Returns the plan document for one step. Each scenario runs at the same multiple of its peak. */
+  at(load: number, { unit, planned }: Pick<Range, "unit" | "planned">, measuredMs: number, delayMs = 0): string {
     const durationMs = this.#warmUpMs + measuredMs;
     const document = structuredClone(this.#document);
     if (delayMs > 0) document["start"] = { delay: formatDuration(Math.ceil(delayMs)) };
     overrideStart(document, { queue: this.#plan.start.queue === true });
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};
-    if (withUsers !== undefined) return JSON.stringify(withUsers(document, rate, durationMs));
+    if (withUsers !== undefined) return JSON.stringify(withUsers(document, load, durationMs));
     for (const name of this.earlier) delete document.scenarios[name];
     for (const written of Object.values(document.scenarios)) {
       delete written["startAfter"];
       delete written["startTime"];
     }
-    replaceExecutors(document, this.#load, (weights, i) => ({
-      executor: "constant-arrival-rate",
-      rate: (rate * weights[i]!) / weights.reduce((a, b) => a + b, 0),
-      duration: formatDuration(durationMs),
-      ...this.#vusOf(i),
-    }));
+    replaceExecutors(document, this.#load, (i) => {
+      const scenario = this.#load[i]!;
+      const peak = isPaced(scenario) ? peakOf(scenario.executor) : Math.max(1, peakOf(scenario.executor));
+      if (unit !== undefined && !isPaced(scenario)) return usersOf(scaledVus(peak, load / planned), null, durationMs);
+      const rate = (load * peak) / planned;
+      return { executor: "constant-arrival-rate", rate, duration: formatDuration(durationMs), ...this.#vusOf(i) };
+    });
     return JSON.stringify(document);
   }
 

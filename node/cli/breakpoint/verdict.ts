@@ -17,8 +17,10 @@ import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
 import { loadSeconds } from "../../summary/warm-up.ts";
+import type { Unit } from "./range.ts";
 import {
   type Bounds,
+  type Ending,
   type Tried,
   boundsOf,
   highestPassOf,
@@ -43,12 +45,6 @@ const OF_VUS: ReadonlySet<string> = new Set([
   "vus",
   "vus_max",
 ]);
-
-/** The unit of a search's loads. Without one, they are iterations per second. */
-export type Unit = "users" | "factor";
-
-/** `precision` means that the search has found the limit closely enough. */
-export type Ending = "precision" | "max-steps" | "max-load" | "min-load" | "interrupted" | "error";
 
 export interface Step extends Tried, Pick<Summary, "observed"> {
   /** If set, `rate` is a number of users or a multiple of the test's load, and `achievedRate` is in requests per second. */
@@ -85,7 +81,7 @@ export interface Breakpoint extends Bounds {
   /** The unit of `sustainedRate`, `firstFailingRate`, `range` and `maxRate`. */
   readonly unit?: Unit;
   readonly endedBy?: Ending;
-  /** Null if the search was interrupted before any step failed. */
+  /** Null if the search was interrupted, or had used up its steps, before any failed. */
   readonly limitedBy: "target" | "generator" | "max-vus" | "max-rate" | null;
   /** True if both rates gave their result twice, and neither another step nor a busy machine casts doubt on them. */
   readonly confirmed: boolean;
@@ -97,7 +93,7 @@ export interface Breakpoint extends Bounds {
   /** The series of `--observe` that changed at `firstFailingRate` by more than the load did. */
   readonly moved?: readonly MovedSeries[];
   readonly maxRate: number;
-  /** Names the ceiling of the swarm, if `maxRate` is that. */
+  /** Names the swarm's ceiling or the flag that has set `maxRate`, unless that is the usual flag of the unit. */
   readonly ceiling?: string;
   /** Estimates how many agents of the current size could send `maxRate`. Set if the generator was the limit. */
   readonly agentsNeeded?: number;
@@ -105,18 +101,24 @@ export interface Breakpoint extends Bounds {
   readonly steps: readonly Step[];
 }
 
-export function stepOf(summary: Summary, rate: number, durationMs: number, isUsers = false): Step {
+const secondsOf = (summary: Summary, durationMs: number): number => Math.min(loadSeconds(summary), durationMs / 1000);
+
+export function startedPerSecond(summary: Summary, durationMs: number): number {
+  const seconds = secondsOf(summary, durationMs);
+  return seconds > 0 ? (summary.iterations.started - (summary.warmUp?.iterations ?? 0)) / seconds : 0;
+}
+
+export function stepOf(summary: Summary, rate: number, durationMs: number, unit?: Unit): Step {
   const { total, failed, unanswered } = summary.requests;
   const requests = total + unanswered;
   const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
-  const seconds = Math.min(loadSeconds(summary), durationMs / 1000);
-  const started = summary.iterations.started - (summary.warmUp?.iterations ?? 0);
-  const achievedRate = seconds > 0 ? (isUsers ? total : started) / seconds : 0;
+  const seconds = secondsOf(summary, durationMs);
+  const achievedRate = unit === undefined ? startedPerSecond(summary, durationMs) : seconds > 0 ? total / seconds : 0;
   const durations = durationsOfRun(summary);
   const failure = failureOf(summary, failedFraction);
   return {
     rate,
-    ...(isUsers && { unit: "users" }),
+    ...(unit && { unit }),
     passed: failure === null,
     ...failure,
     achievedRate,
@@ -276,10 +278,11 @@ export function firstFailingOf(steps: readonly Step[], { firstFailingRate }: Bou
   return steps.find((step) => !step.passed && step.rate === firstFailingRate && !ignored.includes(step));
 }
 
-export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, isPartial: boolean): Breakpoint {
+export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, endedBy: Ending): Breakpoint {
+  const isPartial = endedBy === "interrupted" || endedBy === "error";
   const bounds = boundsOf(steps);
   const failing = firstFailingOf(steps, bounds);
-  const limitedBy = failing?.limitedBy ?? (isPartial ? null : "max-rate");
+  const limitedBy = failing?.limitedBy ?? (endedBy === "max-load" ? "max-rate" : null);
   const unit = steps[0]?.unit;
   const capacity = bounds.sustainedRate || (unit === undefined ? (failing?.achievedRate ?? 0) : 0);
   const needed =
@@ -292,6 +295,7 @@ export function breakpointOf(plan: string, steps: readonly Step[], maxRate: numb
     ...(unit && { unit }),
     ...bounds,
     limitedBy,
+    endedBy,
     confirmed: isConfirmed(steps, bounds),
     range: limitRangeOf(steps),
     requestsPerSecond: steps.findLast(({ rate }) => rate === bounds.sustainedRate)?.requestsPerSecond ?? 0,

@@ -4,6 +4,7 @@ import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { tlsKiBOf } from "../../engine/threads/vu-limit.ts";
 import { requestsOf } from "../../plan/requests.ts";
+import { atOwnFactor } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import { costTexts } from "../../summary/judging/cost.ts";
 import type { Workload } from "./capacity.ts";
@@ -79,7 +80,7 @@ function notesOn(run: Summary, { name }: Plan): string[] {
 
 export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Given = {}): Workload {
   return {
-    demand: peakDemand(plan, latencyMs, cost.pool, given),
+    demand: peakDemand(atOwnFactor(plan), latencyMs, cost.pool, given),
     cost,
     // A measured cost includes the connections.
     tlsKiB: cost.isMeasured ? 0 : tlsKiBOf(plan),

@@ -1,4 +1,4 @@
-// `loadswarm breakpoint` finds the highest rate that a target sustains. Each step is a run of its own, on this machine
+// `loadswarm breakpoint` finds the highest load that a target sustains. Each step is a run of its own, on this machine
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,9 +11,11 @@ import { standardStream } from "../../common/standard-stream.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
-import { awaitedLoadWarning, refuseCleanupAsLoad } from "../../loader/overrides.ts";
+import { awaitedLoadWarning, namesOf, refuseCleanupAsLoad } from "../../loader/overrides.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Ceiling } from "../../plan/schedule/ceilings.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
+import { lastScenariosOf } from "../../plan/schedule/sequence.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
@@ -28,10 +30,18 @@ import { unobservedTexts } from "../../summary/judging/warnings.ts";
 import { summaryText } from "../../summary/rendering/text.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { lagWarnings } from "../breakpoint/lag.ts";
-import { breakpointPage, breakpointText, earlierLine, stepLine } from "../breakpoint/report.ts";
-import { type Range, nextLoad, rangeOf, withinCeilings } from "../breakpoint/search.ts";
+import { type Range, afterPass, rangeOf, withinCeilings } from "../breakpoint/range.ts";
+import { breakpointPage, breakpointText, earlierLine, endingText, loadText, stepLine } from "../breakpoint/report.ts";
+import { endingOf, nextLoad } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
-import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
+import {
+  type Breakpoint,
+  type Step,
+  breakpointOf,
+  startedPerSecond,
+  stepOf,
+  whyDisturbed,
+} from "../breakpoint/verdict.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { Differences } from "../follow/differences.ts";
 import type { RunSource } from "../follow/follow.ts";
@@ -59,18 +69,27 @@ const JUDGED: readonly number[] = [EXIT.pass, EXIT.thresholdsFailed, EXIT.rateNo
 /** Resolves to null if the swarm has been stopped since the last step. */
 type Start = (document: string) => Promise<RunSource | null>;
 
+/** The steps so far, and the range as the swarm's ceilings and those steps have lowered it. */
+interface Progress {
+  range: Range;
+  readonly steps: Step[];
+}
+
 export async function command(invocation: Invocation<"breakpoint">): Promise<number> {
   const { values, io } = invocation;
   const [source] = invocation.positionals as [string];
-  if (values["max-rate"] < values.rate)
-    throw usageError("--max-rate is below --rate", "The search starts at --rate and goes up.");
   const { to } = values;
   if (to === null && values.queue) throw usageError("--queue needs --to", "Leave it out to search from this machine.");
   const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io), io) };
-  const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null, "warm-up": null }, io);
+  const loaded = await loadSource(
+    source,
+    { ...values, ...swarm, factor: null, rate: null, vus: null, "warm-up": null },
+    io,
+  );
   io.ownSwarm?.expect(loaded, {});
-  let range = rangeOf(loaded.plan, values);
   refuseCleanupAsLoad(loaded.plan, "breakpoint");
+  const progress: Progress = { range: rangeOf(loaded.plan, values, (note) => warn(note, io)), steps: [] };
+  warnOfFixedIterations(loaded.plan, io);
   warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>
     values[name] === null ? [] : [{ flag: `--${name}`, file: values[name] }],
@@ -79,18 +98,17 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   const onStdout = files.filter(({ file }) => standardStream(file, io) === io.stdout).length;
   if (onStdout > 1) throw usageError("only one output can go to stdout", "Give --html a file.");
   const text = onStdout === 0 ? io.stdout : io.stderr;
-  const steps: Step[] = [];
-  let code: number = EXIT.interrupted;
+  let code: number | null = null;
   try {
     code = await withGenerator(invocation, loaded, (start, ceilings) => {
-      range = withinCeilings(range, ceilings);
-      return search(invocation, loaded, range, start, steps, text);
+      progress.range = withinCeilings(progress.range, ceilings);
+      return search(invocation, loaded, progress, start, text);
     });
     return code;
   } finally {
     // The steps so far have taken minutes, so they are reported even if the swarm is lost.
-    const { max, ceiling } = range;
-    const result = { ...breakpointOf(loaded.plan.name, steps, max, code !== EXIT.pass), ...(ceiling && { ceiling }) };
+    const { steps } = progress;
+    const result = resultOf(loaded.plan, progress, code);
     const render = (flag: string): string =>
       flag === "--html" ? breakpointPage(result) : printableLines(`${JSON.stringify(result, null, 2)}\n`);
     if (steps.length > 0)
@@ -99,7 +117,23 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
         () => text.write(breakpointText(result)),
         io,
       );
+    else if (code !== null) text.write(`${endingText(result).join()}\n`);
   }
+}
+
+/** `code` is null if the search has thrown. */
+function resultOf({ name, label }: Plan, { range, steps }: Progress, code: number | null): Breakpoint {
+  const wasStopped = code === EXIT.stoppedByPerson || code === EXIT.interrupted;
+  const endedBy = code === EXIT.pass ? endingOf(steps, range) : wasStopped ? "interrupted" : "error";
+  const { max, ceiling } = range;
+  return { ...breakpointOf(name, steps, max, endedBy), ...(label && { label }), ...(ceiling && { ceiling }) };
+}
+
+function warnOfFixedIterations(plan: Plan, io: Io): void {
+  const load = lastScenariosOf(plan);
+  const fixed = load.filter(({ executor }) => hasFixedIterations(executor));
+  if (fixed.length > 0 && load.length > 1)
+    warn(`the users of ${namesOf(fixed)} run for the whole of each step, whatever their iterations`, io);
 }
 
 async function withGenerator(
@@ -129,16 +163,15 @@ async function withGenerator(
   return use(start, (await fetchChecks(client))?.ceilings ?? []);
 }
 
-/** Runs the search, appending each finished step to `steps`. Resolves to the exit code. */
+/** Runs the search, and keeps `progress` up to date. Resolves to the exit code. */
 async function search(
   { values, positionals, io }: Invocation<"breakpoint">,
   loaded: LoadedPlan,
-  range: Range,
+  progress: Progress,
   start: Start,
-  steps: Step[],
   text: NodeJS.WritableStream,
 ): Promise<number> {
-  const { plan } = loaded;
+  const [{ plan }, { range, steps }] = [loaded, progress];
   const { "step-duration": durationMs } = values;
   const recoveryMs = values.recovery ?? durationMs / 2;
   const stepPlan = stepPlanOf(loaded, values, io);
@@ -158,16 +191,16 @@ async function search(
       if (code !== EXIT.pass) return code;
     }
     let repeats = 0;
-    for (let rate: number | null = range.start; rate !== null; rate = nextLoad(steps, range)) {
+    for (let rate: number | null = range.start; rate !== null; rate = nextLoad(steps, progress.range)) {
       const neededMs = steps.at(-1)?.passed === false ? recoveryMs : Math.min(recoveryMs, MAX_PAUSE_AFTER_PASS_MS);
       const pauseMs = steps.length + repeats === 0 ? 0 : neededMs;
       if (!pausesInSwarm) await sleep(pauseMs, null, { signal: stopping.signal }).catch(() => {});
       if (stopping.signal.aborted) return EXIT.stoppedByPerson;
       using observing = observe?.();
-      const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
+      const run = await start(stepPlan.at(rate, range, durationMs, pausesInSwarm ? pauseMs : 0));
       if (run === null) return EXIT.stoppedByPerson;
       const summary = await untilEnded(run, differences, stopping.signal, observing);
-      const measured = stepOf(summary, rate, durationMs, range.isUsers);
+      const measured = stepOf(summary, rate, durationMs, range.unit);
       if (!isJudged(summary, measured)) {
         if (summary.state !== "stopped" || summary.differences) text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
@@ -175,7 +208,7 @@ async function search(
       const step = { ...measured, ...sourcesOf({ ...summary, ...observing?.end(summary) }) };
       for (const { metric, noData } of steps.length + repeats === 0 ? summary.thresholds : [])
         if (noData) warn(`the threshold on ${metric} had no data in the first step`, io);
-      const level = `${rate}${range.isUsers ? " users" : "/s"}`;
+      const level = loadText(rate, range);
       const disturbance = whyDisturbed(summary);
       if (disturbance !== null && repeats === MAX_REPEATS) {
         const cause = "the agents had spare capacity, so their machines stalled or agents were lost";
@@ -185,6 +218,8 @@ async function search(
       repeats = disturbance === null ? 0 : repeats + 1;
       if (repeats > 0) warn(`repeating the step at ${level}: ${disturbance}`, io);
       else text.write(`${stepLine(step, steps.push(step))}\n`);
+      if (repeats === 0 && step.passed)
+        progress.range = afterPass(progress.range, rate, startedPerSecond(summary, durationMs));
     }
     return EXIT.pass;
   } finally {

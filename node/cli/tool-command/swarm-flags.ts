@@ -5,6 +5,8 @@ import {
   ABORT_WINDOW,
   BACKEND_HEADER,
   DRY_RUN,
+  FACTOR,
+  LABEL,
   LATE_LIMIT,
   MAX_FILES_SIZE,
   MIN_AGENTS,
@@ -34,6 +36,8 @@ export const SUMMARY_JSON: OptionSpec = { ...REPORTS.find(({ name }) => name ===
 /** Flags added to commands such as `loadswarm k6`. If the tool has a flag of the same name, the tool's flag wins. */
 export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...CLIENT,
+  LABEL,
+  FACTOR,
   OPERATOR_KEY,
   MIN_AGENTS,
   QUEUE,

@@ -143,6 +143,7 @@ export function summarise(
     schema: "loadswarm.summary/1",
     run: run.spec.id,
     plan: plan.name,
+    ...(plan.label !== undefined && { label: plan.label }),
     state,
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",

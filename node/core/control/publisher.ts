@@ -15,7 +15,7 @@ import { mayAwaitQueries } from "../runs/query-wait.ts";
 import { nextPlace } from "../runs/queue-record.ts";
 import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { changedFrom, withRamp } from "../runs/scale-factors.ts";
+import { changedFrom, firstScaling, withRamp, withScaling } from "../runs/scale-factors.ts";
 import { levelOf } from "../view/levels.ts";
 
 type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "missingZones" }>;
@@ -66,10 +66,11 @@ export class Publisher {
       !this.#leavesAlone() &&
       this.#membership.agreement.chain.remembers(this.#membership.self) &&
       nowMs >= this.#mayStartMs();
-    const control =
+    const first =
       isSettled && this.#hasItsAgents(plan, nowMs)
         ? firstControl(this.#membership.self, needsPreparation(input) ? null : startAtMs, this.#lineage())
         : firstControl(this.#membership.self, null, null);
+    const control = withScaling(first, firstScaling(plan));
     const record: RunRecord = {
       spec: {
         id,

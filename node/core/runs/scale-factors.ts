@@ -21,6 +21,11 @@ export function laterScaling(a: Scaling, b: Scaling): Scaling {
   return scalingText(a) <= scalingText(b) ? a : b;
 }
 
+/** Returns the scaling with which a run begins. Every order is later, and so replaces it. */
+export function firstScaling({ factor }: Plan): Scaling {
+  return factor === undefined ? undefined : { orderedAtMs: 0, factors: [{ fromMs: 0, factor }] };
+}
+
 export function withScaling(control: RunControl, scaling: Scaling): RunControl {
   if (scaling === control.scaling) return control;
   const { scaling: _other, ...rest } = control;

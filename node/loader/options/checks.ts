@@ -17,6 +17,8 @@ const FLAG_OF_KEY = new Map([
   ["timeout", "--timeout"],
   ["warmUp", "--warm-up"],
   ["renewEvery", "--renew-every"],
+  ["label", "--label"],
+  ["factor", "--factor"],
   ["tags", "--tag"],
   ["proxy", "--proxy"],
   ["vus", "--vus or --connections"],

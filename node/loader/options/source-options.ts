@@ -1,11 +1,24 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
 import { OUTPUTS } from "../../outputs/samples/table.ts";
-import { CONNECTION_AGE_MS } from "../../plan/defaults.ts";
+import { CONNECTION_AGE_MS, LIMITS } from "../../plan/defaults.ts";
+import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { ARTILLERY_OPTIONS, K6_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
 const OUTPUT_FORMS = OUTPUTS.map(({ name, argument }) => (argument === undefined ? name : `${name}=${argument}`));
+
+export const FACTOR = flag("factor", "number", "F", "multiply every rate and number of users by F", {
+  min: 0.001,
+  max: MAX_FACTOR,
+});
+
+export const LABEL = flag(
+  "label",
+  "string",
+  "TEXT",
+  `a name for lists and comparisons, of up to ${LIMITS.labelLength} characters`,
+);
 
 export const LOAD = [
   option("rate", "number", "R", "iterations per second; overrides the peak rate of a plan (default for a URL: 50)", {
@@ -25,6 +38,7 @@ export const LOAD = [
   option("spawn-rate", "number", "R", "start the users of --vus at R per second (default: all at once)", {
     min: 0.001,
   }),
+  FACTOR,
 ] as const;
 
 export const URL_LOAD = [
@@ -199,7 +213,15 @@ export const SCRIPT_OUTPUTS = [
   ),
 ] as const;
 
-export const SOURCE = [...LOAD, ...URL_LOAD, ...REQUEST, ...INPUTS, ...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS] as const;
+export const SOURCE = [
+  LABEL,
+  ...LOAD,
+  ...URL_LOAD,
+  ...REQUEST,
+  ...INPUTS,
+  ...SCRIPT_OPTIONS,
+  ...SCRIPT_OUTPUTS,
+] as const;
 
 /** The parsed options. All are optional, because a command may accept only some of them. */
 export type SourceValues = Partial<

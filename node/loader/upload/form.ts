@@ -14,7 +14,8 @@ import { type OptionSpec, parseOption } from "../options/spec.ts";
 const MAX_FILES = 2000;
 
 /** An upload may set these flags of `publish`. The remaining flags name local files or configure the client. */
-const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
+const FLAGS =
+  `label factor rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
   target env tag environment min-agents queue zones trace trace-link trace-sampled-only max-connection-age
   backend-header warm-up renew-every late-limit abort-window rate-per-connection payload-size
   threshold prometheus prometheus-auth prometheus-header query`.split(/\s+/);

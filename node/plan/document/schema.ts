@@ -2,9 +2,11 @@
 // normalise.ts. The descriptions also appear in docs/plans/reference.md, which reads a final "Default: …" sentence into
 // a column.
 
+import { printable } from "../../common/printable.ts";
 import { isTraceLink, TRACE_LINK_RULE } from "../../common/trace-link.ts";
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
+import { MAX_FACTOR } from "../schedule/scaling.ts";
 import { HOSTS, MAX_CONNECTION_AGE, PROXIES, PROXY, TLS } from "../schema/connection.ts";
 import { duration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
@@ -14,7 +16,7 @@ import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import { readHeaderName } from "../schema/step.ts";
 import { ZONES } from "../schema/zones.ts";
-import { bad } from "../syntax/read-result.ts";
+import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   dictionary,
@@ -107,6 +109,23 @@ export const KEYS = {
     readMatch(PLAN_NAME, "1 to 64 letters, digits, '.', '_', '-' or spaces between them"),
     { type: "string", pattern: PLAN_NAME.source },
     "The name of the plan: 1 to 64 letters, digits, dots, underscores, hyphens or spaces between them.",
+  ),
+  label: optional(
+    leaf(
+      readLabel,
+      { type: "string", minLength: 1, maxLength: LIMITS.labelLength },
+      `Names the run in lists and comparisons, in one line of at most ${LIMITS.labelLength} characters.`,
+    ),
+  ),
+  factor: optional(
+    leaf(
+      (input) =>
+        typeof input === "number" && input > 0 && input <= MAX_FACTOR
+          ? good(input)
+          : bad(`must be a number above 0 and at most ${MAX_FACTOR}, but is ${shown(input)}`),
+      { type: "number", exclusiveMinimum: 0, maximum: MAX_FACTOR },
+      "Multiplies every rate and number of users. Default: `1`.",
+    ),
   ),
   target: optional(
     orList(
@@ -210,6 +229,13 @@ export const KEYS = {
   ),
 };
 
+function readLabel(input: unknown): Read<string> {
+  const read = readText(LIMITS.labelLength)(input);
+  if (!read.ok) return read;
+  if (read.value.trim() === "") return bad("must not be empty");
+  return printable(read.value) === read.value ? read : bad("must be one line without control characters");
+}
+
 export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
 const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, maxConnectionAge, trace, thresholds } =
@@ -218,6 +244,8 @@ const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, m
 /** The schema of a plan generated from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   name,
+  label: KEYS.label,
+  factor: KEYS.factor,
   start,
   onMinority,
   zones,

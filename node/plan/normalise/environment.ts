@@ -32,6 +32,7 @@ const NUMBER = /^(?:[-+]?(?:\d{1,15}(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d)?|0x[\da-fA-
 const PLAIN_SPELLING = /^(?:-?\d{1,15}(?:\.\d+)?|true|false)$/;
 const OF_PLAN = [
   "target",
+  "factor",
   "start",
   "onMinority",
   "zones",

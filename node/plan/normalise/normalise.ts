@@ -8,6 +8,7 @@ import { MIN_RENEW_EVERY_MS, phaseTimeoutMs } from "../phase-limits.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { allRequestsOf } from "../requests.ts";
 import { durationMs, executorDurationMs } from "../schedule/duration.ts";
+import { whyNotScaled } from "../schedule/scaling.ts";
 import { longestOf } from "../schedule/sequence.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
@@ -106,6 +107,8 @@ export function normalise(
     kind: tool.kind,
     ...tool.traits,
     name: typeof document["name"] === "string" ? document["name"] : "",
+    ...(typeof document["label"] === "string" && { label: document["label"] }),
+    ...(typeof document["factor"] === "number" && { factor: document["factor"] }),
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
     ...(zones && { zones }),
@@ -141,6 +144,8 @@ function checkWhole(plan: Plan, hasAllSteps: boolean, isValid: boolean, problems
   if (hasAllSteps) checkHttpKeys(plan, problems);
   if (isValid && problems.length === 0) checkWarmUp(plan, problems);
   if (isValid) checkRenewal(plan, problems);
+  const why = isValid && problems.length === 0 && plan.factor !== undefined ? whyNotScaled(plan, plan.factor) : null;
+  if (why !== null) problems.push({ path: ["factor"], message: `cannot multiply this test, because ${why}` });
 }
 
 function checkRenewal(plan: Plan, problems: Problem[]): void {

@@ -26,8 +26,6 @@ export interface Scaled {
   readonly ramp?: Pick<Ramp, "scenarios" | "to"> | undefined;
 }
 
-const AS_PLANNED: Scaled = { fromMs: 0, factor: 1 };
-
 /** In this period of the run, a scenario's rate or VUs change linearly. */
 interface Leg {
   readonly fromMs: number;
@@ -58,7 +56,11 @@ function excessText(figure: number, ceiling: Ceiling): string {
 }
 
 /** Returns an `excessText` for each ceiling that the plan is certain to pass. The engines hold back what is uncertain. */
-export function plannedExcesses(plan: Plan, ceilings: readonly Ceiling[], scaled = AS_PLANNED): string[] {
+export function plannedExcesses(
+  plan: Plan,
+  ceilings: readonly Ceiling[],
+  scaled: Scaled = { fromMs: 0, factor: plan.factor ?? 1 },
+): string[] {
   return ceilings.flatMap((ceiling) => {
     const figure = ceiling.kind === "duration" ? certainDurationMs(plan) : peakOf(plan, ceiling.kind, scaled);
     return figure > ceiling.limit ? excessText(figure, ceiling) : [];

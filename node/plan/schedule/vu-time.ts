@@ -1,9 +1,9 @@
 // Computes how many VUs a scenario plans at each instant, and their sum over time. Load threads and the summary both use
 // these functions, so the time that the threads of a healthy swarm count equals the planned time exactly.
 
-import type { ConstantVusExecutor, Executor, RampingVusExecutor, Scenario } from "../types.ts";
+import type { ConstantVusExecutor, Executor, Plan, RampingVusExecutor, Scenario } from "../types.ts";
 import { executorDurationMs } from "./duration.ts";
-import { type Factor, factorsOf, type Ramp } from "./scaling.ts";
+import { type Factor, factorsOf, type Ramp, withRates } from "./scaling.ts";
 
 export type VusExecutor = ConstantVusExecutor | RampingVusExecutor;
 
@@ -43,6 +43,19 @@ export function vusAt(executor: VusExecutor, elapsedMs: number): number {
 /** Returns a VU count after scaling. At least one VU remains, unless the factor is 0 (a pause) or none was planned. */
 export function scaledVus(planned: number, factor: number): number {
   return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
+}
+
+/** Returns a plan with the load that its own factor gives it, for descriptions and estimates before a run. */
+export function atOwnFactor({ factor, ...plan }: Plan): Plan {
+  if (factor === undefined) return plan;
+  const withVus = (executor: Executor): Executor => {
+    if (executor.kind === "constant-vus") return { ...executor, vus: scaledVus(executor.vus, factor) };
+    if (executor.kind !== "ramping-vus") return executor;
+    const stages = executor.stages.map((stage) => ({ ...stage, target: scaledVus(stage.target, factor) }));
+    return { ...executor, startVUs: scaledVus(executor.startVUs, factor), stages };
+  };
+  const { scenarios } = withRates(plan, [{ fromMs: 0, factor }]);
+  return { ...plan, scenarios: scenarios.map((one) => ({ ...one, executor: withVus(one.executor) })) };
 }
 
 /** Returns an executor's swarm-wide VU count at a time since its start. `factors` must come from `factorsOf`. */

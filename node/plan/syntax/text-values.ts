@@ -8,6 +8,7 @@ const STEP_LISTS: readonly unknown[] = [...PHASES, ...SCENARIO_FLOWS, ...NESTED_
 const TEXT_MAPS: readonly unknown[] = ["headers", "metadata", "query", "form", "multipart", "cookies", "auth", "tags"];
 
 export function isUsedAsText(path: Path): boolean {
+  if (path.length === 1 && path[0] === "label") return true;
   const [key, second, third, ...rest] = innermostKeys(path);
   if (key === "data") return third === "rows";
   if (key === "observe") return second === "headers";

@@ -26,7 +26,7 @@ function rateOf(timesMs) {
 describe("breakpoint", () => {
   const folder = temporaryFolder();
 
-  it("finds a target's limit within 5 % in at most 12 rates, and sends each rate that it reports", () =>
+  it("finds a target's limit within 5 % in at most ten steps, and sends each rate that it reports", () =>
     measure(async (timed) => {
       const timesByRun = new Map();
       let refused = 0;
@@ -53,7 +53,7 @@ describe("breakpoint", () => {
       });
       assert.equal(schema, "loadswarm.breakpoint/1");
       assert.ok(
-        Math.abs(sustainedRate / LIMIT - 1) <= 0.05 && new Set(steps.map(({ rate }) => rate)).size <= 12,
+        Math.abs(sustainedRate / LIMIT - 1) <= 0.05 && steps.length <= 10,
         stderr,
       );
       assert.ok(firstFailingRate > LIMIT, stderr);
@@ -72,7 +72,7 @@ describe("breakpoint", () => {
       join: [],
       flags: ["--workers", "1"],
     });
-    const users = (vus, get) => ({ executor: "constant-vus", vus, duration: "1h", flow: [{ get }] });
+    const paced = (rate, get) => ({ executor: "constant-arrival-rate", rate, duration: "1h", flow: [{ get }] });
     const thresholds = { http_reqs: ["rate>1000"], http_req_failed: ["rate==0"] };
     const plan = join(folder, "plan.json");
     writeFileSync(
@@ -80,7 +80,7 @@ describe("breakpoint", () => {
       JSON.stringify({
         name: "p",
         target: target.url,
-        scenarios: { a: users(3, "/a"), b: users(1, "/b") },
+        scenarios: { a: paced(3, "/a"), b: paced(1, "/b") },
         thresholds,
       }),
     );

@@ -10,8 +10,9 @@ async function search(t, settings) {
   const agent = await new FakeAgent().start(t);
   Object.assign(agent, settings);
   agent.summaryOf = (asked) => ({ ...fullSummary(), state: asked === 0 ? "finished" : "stopped" });
-  const { code, err } = await runCli(["breakpoint", agent.url, "--recovery", "50ms", "--to", agent.url]);
+  const { code, out, err } = await runCli(["breakpoint", agent.url, "--recovery", "50ms", "--to", agent.url]);
   assert.equal(code, 105, err);
+  assert.match(out, /The search ended because it was interrupted\.\n$/);
   const published = agent.received.filter(({ method, path }) => method === "POST" && path === "/api/v1/runs");
   return published.map(({ body, headers }) => [JSON.parse(body).start, headers["loadswarm-after"]]);
 }

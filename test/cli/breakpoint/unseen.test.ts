@@ -22,6 +22,7 @@ for (const [name, change, expected] of [
     const agent = await new FakeAgent().start(t);
     const healthy = { ...fullSummary(), requests: { ...fullSummary().requests, failed: 0, unanswered: 0 } };
     agent.summaryOf = (asked) => ({ ...healthy, ...(asked === 0 ? change : { state: "stopped" }) });
-    const { code, err } = await runCli(["breakpoint", agent.url, "--recovery", "1ms", "--to", agent.url]);
+    const { code, out, err } = await runCli(["breakpoint", agent.url, "--recovery", "1ms", "--to", agent.url]);
     assert.equal(code, expected, err);
+    assert.match(out, expected === 111 ? /could not be run or judged\.\n$/ : /was interrupted\.\n$/);
   });

@@ -43,7 +43,7 @@ it("fails a step from 1 % of failed requests on, unless a threshold on failures 
 });
 
 it("blames a saturated generator even if a threshold fails, and says how many agents are needed", () => {
-  const result = breakpointOf("p", [step(1000), step(2000, { late: 900, ...threshold(false) })], 10_000, false);
+  const result = breakpointOf("p", [step(1000), step(2000, { late: 900, ...threshold(false) })], 10_000, "precision");
   assert.deepEqual(
     [result.sustainedRate, result.firstFailingRate, result.limitedBy, result.agentsNeeded],
     [1000, 2000, "generator", 25],
@@ -52,7 +52,7 @@ it("blames a saturated generator even if a threshold fails, and says how many ag
 });
 
 it("names no limit if the search was interrupted before a step failed", () => {
-  const { limitedBy, partial } = breakpointOf("p", [step(1000)], 10_000, true);
+  const { limitedBy, partial } = breakpointOf("p", [step(1000)], 10_000, "interrupted");
   assert.deepEqual([limitedBy, partial], [null, true]);
 });
 
@@ -65,9 +65,9 @@ it("takes load that an idle generator missed for a disturbance, and not for its 
 
 function search(passes, more = {}) {
   const steps = [];
-  for (let rate; (rate = nextLoad(steps, { start: 50, max: 5000 })) !== null;)
+  for (let rate; (rate = nextLoad(steps, { start: 50, max: 5000, maxSteps: 30 })) !== null;)
     steps.push(step(rate, { ...threshold(passes(rate, steps.length)), ...more }));
-  return breakpointOf("p", steps, 5000, false);
+  return breakpointOf("p", steps, 5000, "precision");
 }
 
 it("confirms a steady limit by repeating both deciding steps", () => {
@@ -99,7 +99,7 @@ it("gives a range and confirms nothing if steps contradict each other", () =>
     const isContradicted = result.steps.some(({ rate, passed }) => passed && rate >= result.firstFailingRate);
     assert.equal(result.confirmed, !isContradicted);
     assert.equal(/contradict each other/.test(breakpointText(result)), isContradicted);
-    assert.match(breakpointText(result), /\n\nThe limit lies between .*\nThe highest sustained/);
+    assert.match(breakpointText(result), /\n\nThe limit is .* to .*\nThe highest sustained/);
   }));
 
 it("does not blame a target that shared a busy machine", () => {
@@ -114,7 +114,7 @@ it("names the endpoint that failed first", () => {
   const row = (ms, failed) => ({ requests: 100, failed, duration: { "p(95)": ms } });
   const steps = { slow: row(90, 0), broken: row(1, 50), strict: row(10, 0) };
   const causes = [threshold(false), { failed: 50 }, threshold(false, { metric: "http_req_duration{name:strict}" })];
-  const found = causes.map((cause) => breakpointOf("p", [step(300, { steps, ...cause })], 900, false).firstToFail);
+  const found = causes.map((cause) => breakpointOf("p", [step(300, { steps, ...cause })], 900, "precision").firstToFail);
   assert.deepEqual(found, ["slow", "broken", "strict"]);
 });
 
@@ -129,7 +129,7 @@ it("blames neither the target nor the number of agents if the VUs were too few",
       scenarios: { s: { ...Object.values(fullSummary().scenarios)[0], maxVUs: 1 } },
     },
   ]) {
-    const result = breakpointOf("p", [step(100), step(200, options)], 900, false);
+    const result = breakpointOf("p", [step(100), step(200, options)], 900, "precision");
     assert.equal(result.limitedBy, "max-vus");
     assert.doesNotMatch(breakpointText(result), /target was the limit|agents like|add agents/);
   }
@@ -139,7 +139,7 @@ it("does not answer with a rate below those that most steps have passed", () => 
   for (const early of [{ late: 100 }, threshold(false)]) {
     const passed = [290, 362, 400, 440, 470, 500, 517, 517].map((rate) => step(rate));
     const steps = [step(300, early), step(300, early), ...passed, step(540, threshold(false))];
-    const result = breakpointOf("p", steps, 2400, false);
+    const result = breakpointOf("p", steps, 2400, "precision");
     assert.deepEqual([result.sustainedRate, result.firstFailingRate, result.limitedBy], [517, 540, "target"]);
     assert.match(breakpointText(result), /2 steps at 300\/s failed, which is not the limit/);
   }
@@ -186,7 +186,7 @@ it("puts a step down to the generator only if that can account for the effect", 
 it("asks for no more agents if the load has used little of their CPU", () => {
   const resultAt = (load) => {
     const generator = { verdict: "bottleneck", cores: { load, base: 0.02, available: 2 } };
-    return breakpointOf("p", [step(100), step(200, { late: 90, generator })], 1000, false);
+    return breakpointOf("p", [step(100), step(200, { late: 90, generator })], 1000, "precision");
   };
   assert.deepEqual([resultAt(0.9).agentsNeeded, resultAt(0.04).agentsNeeded], [25, undefined]);
   assert.match(breakpointText(resultAt(0.04)), /when its machine is idle/);

@@ -62,6 +62,7 @@ const AS_PROPERTY = "Let the plan read a property, as in ${__P(threads,1)}, and 
 const NOT_FOR_JMETER = {
   vus: AS_PROPERTY,
   rate: AS_PROPERTY,
+  factor: AS_PROPERTY,
   duration: AS_PROPERTY,
   target: AS_PROPERTY,
   tag: "Name the samplers in the plan.",

@@ -115,6 +115,7 @@ function setLateLimit(document: Record<string, unknown>, limitMs: number): boole
 const { name, start, onMinority, zones, observe, files, thresholds, backendHeader, $schema } = KEYS;
 const keys = {
   name,
+  label: KEYS.label,
   start,
   onMinority,
   zones,

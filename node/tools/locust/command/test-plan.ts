@@ -8,10 +8,10 @@ import type { Io } from "../../../common/io.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { matching, planNameOf } from "../../../loader/files/project-files.ts";
 import type { Loaded } from "../../../loader/load.ts";
+import { factorWarnings } from "../../../loader/mix.ts";
 import { blamingFlags } from "../../../loader/options/checks.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
-import { parseZones } from "../../../loader/options/zones.ts";
-import { overrideSamples, overrideStart, overrideWarmUp } from "../../../loader/overrides.ts";
+import { overrideRun } from "../../../loader/overrides.ts";
 import { overrideThresholds } from "../../../loader/threshold-flags.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import type { Options } from "../loader/options.ts";
@@ -25,12 +25,8 @@ export function loadedOf(
   io: Io,
   shell?: Io["env"],
 ): Loaded {
-  const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
-  const header = typeof values["backend-header"] === "string" ? { backendHeader: values["backend-header"] } : {};
-  const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
-  overrideWarmUp(document, values);
-  overrideStart(document, values);
-  overrideSamples(document, values);
+  const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust };
+  overrideRun(document, values);
   const cwd = process.cwd();
   const loaded = planOf(inspection, {
     document,
@@ -44,6 +40,7 @@ export function loadedOf(
   const unchanged = overrideThresholds(written, values);
   if (unchanged !== null) warn(unchanged, io);
   const { plan, document: canonical } = blamingFlags(() => parseOrThrow(JSON.stringify(written), document.name, null));
+  for (const warning of factorWarnings(plan)) warn(warning, io);
   return { ...loaded, plan, document: canonical, kind: "locust", hasCode: true };
 }
 

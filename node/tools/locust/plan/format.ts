@@ -13,6 +13,8 @@ const keys = { name, target, start, onMinority, zones, locust: LOCUST, observe, 
 export const format: Format = {
   schema: struct("A plan that runs a locustfile.", {
     ...keys,
+    label: KEYS.label,
+    factor: KEYS.factor,
     backendHeader,
     samples: KEYS.samples,
     warmUp: KEYS.warmUp,
