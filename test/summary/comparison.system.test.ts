@@ -110,6 +110,19 @@ test("a slowdown of 10 % and a large rise in failures are both detected", () => 
   assert.ok(failing["http_req_failed rate"]! >= 85, JSON.stringify(failing));
 });
 
+test("a burst of failures is worse than none or a stray one, and its end is better", () => {
+  const outage = syntheticRun({ seconds: 26, ms: 20, failed: 100 });
+  for (const point of outage.series.slice(9, 14)) point.failed = 20;
+  for (const failed of [0, 1]) {
+    const calm = syntheticRun({ seconds: 26, ms: 20, failed });
+    calm.series[3]!.failed = failed;
+    const [worse, better] = [compare(calm, outage), compare(outage, calm)].map((all) =>
+      find(all, "http_req_failed", "rate"),
+    );
+    assert.deepEqual([worse.isWorse, worse.isChance, better.isWorse, better.isChance], [true, false, false, false]);
+  }
+});
+
 test("a figure with too few samples is listed without a noise estimate", () => {
   const run = fullSummary({
     metrics: { http_req_duration: { ...fullSummary().metrics.http_req_duration, count: 50 } },

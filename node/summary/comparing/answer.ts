@@ -36,6 +36,8 @@ export interface Comparison {
   readonly sides: readonly Side[];
   readonly charts: readonly ChartProps[];
   readonly tables: readonly ComparisonTable[];
+  /** The figures that `tables` leaves out. Only pages have room for them. */
+  readonly details?: ComparisonTable;
   /** One line that counts what the tables leave out, or an empty text. */
   readonly leftOut: string;
   readonly moved: readonly MovedSeries[];

@@ -28,8 +28,8 @@ export interface Measured {
 export const loadText = (load: number): string => trim(load < 1000 ? Number(load.toPrecision(3)) : Math.round(load));
 
 /** Returns the requests per second for each unit of load. A step that failed may have sent fewer than were due. */
-function scaleOf({ steps, sustainedRate }: Search): number {
-  const step = steps.findLast(({ rate, passed }) => passed && rate === sustainedRate) ?? lowestOf(steps);
+function scaleOf({ steps, sustainedRate }: Search, at = sustainedRate): number {
+  const step = steps.findLast(({ rate, passed }) => passed && rate === at) ?? lowestOf(steps);
   return (step.requestsPerSecond ?? 0) / step.rate;
 }
 
@@ -61,11 +61,13 @@ export function measured(search: Search, unit: Unit): Measured {
   const loadOf = ({ rate, passed, requestsPerSecond }: SearchStep): number =>
     unit === "requests" && search.unit !== undefined && passed ? (requestsPerSecond ?? scale * rate) : scale * rate;
   const high = limitedBy === "target" ? (range[1] ?? firstFailingRate) : null;
+  // A failure of the generator leaves no doubt about the steps that passed.
+  const low = high === null ? sustainedRate : range[0];
+  const scaleOfRange = unit === "requests" ? scaleOf(search, low) : 1;
   return {
     steps: steps.map((step) => ({ ...step, load: loadOf(step) })),
     sustained: scale * sustainedRate,
-    // A failure of the generator leaves no doubt about the steps that passed.
-    low: scale * (high === null ? sustainedRate : range[0]),
-    high: scale * (high ?? Infinity),
+    low: scaleOfRange * low,
+    high: high === null ? Infinity : scaleOfRange * high,
   };
 }

@@ -39,6 +39,7 @@ import { isSameLoad, sendsTheSame } from "./same-test.ts";
 
 /** The table of the whole run has at most this many rows, which only a test's own metrics, groups and checks exceed. */
 const MAX_FIGURES = 12;
+const MAX_DETAILS = 100;
 
 const endpointOf = ({ metric }: Change): string | undefined =>
   /^http_req_(?:duration|failed)\{name:(.*)\}$/s.exec(metric)?.[1];
@@ -60,6 +61,7 @@ export function compareRuns(runs: Pair<Summary>): Omit<Comparison, "charts"> {
     (one) => isJudged(one) && endpointOf(one) === undefined && (!isOfPart(one) || isClear(one)),
   );
   const whole = selectChanges(others, MAX_FIGURES);
+  const rest = changes.filter((one) => isJudged(one) && !shown.includes(one) && !whole.shown.includes(one));
   const shared = new Set(all.flatMap((one) => endpointOf(one) ?? []));
   const unshared = runs.reduce((sum, one) => sum + Math.max(0, Object.keys(endpointsOf(one)).length - shared.size), 0);
   const moreChanged = endpoints.slice(MAX_ENDPOINTS).filter(isClear).length;
@@ -69,6 +71,7 @@ export function compareRuns(runs: Pair<Summary>): Omit<Comparison, "charts"> {
     caveats: caveatsOf(runs),
     sides: runs.map(sideOf),
     tables: [tableOf(endpointsTitle(shown.length), shown, after), tableOf("The whole run", whole.shown, after)],
+    details: tableOf("Other figures", selectChanges(rest, MAX_DETAILS).shown, after),
     leftOut: [
       ...(moreChanged > 0 ? [`${counted(moreChanged, "more endpoint")} changed`] : []),
       ...(whole.leftOut > 0 ? [`${counted(whole.leftOut, "more figure")} changed less`] : []),
@@ -121,6 +124,7 @@ function mostChanged(changes: readonly Change[]): Change[] {
   const rankOf = (one: Change): number => (isClear(one) ? 1 + Number(isOfFailures(one)) : 0);
   const ranked = changes
     .filter((one) => isJudged(one) && endpointOf(one) !== undefined && (isClear(one) || !isOfFailures(one)))
+    .filter(({ before, after }) => before !== after)
     .sort((a, b) => rankOf(b) - rankOf(a) || weightOf(b) - weightOf(a));
   return Array.from(Map.groupBy(ranked, endpointOf).values(), ([first]) => first!);
 }

@@ -14,7 +14,7 @@ interface Makers<T> {
 }
 
 export function drawComparison<T>(h: ElementMaker<T>, comparison: Comparison, make: Makers<T>): T[] {
-  const { answer, caveats, charts, tables, leftOut, sides, moved } = comparison;
+  const { answer, caveats, charts, tables, details, leftOut, sides, moved } = comparison;
   const grid = (some: readonly ChartProps[]): T => h("div", { class: "charts" }, ...some.map(make.chart));
   const line = (kind: string, text: string): T => h("p", { class: kind }, printable(sentence(text)));
   const said = [h("strong", {}, printable(answer.verdict)), printable(`: ${answer.evidence}.`)];
@@ -35,5 +35,6 @@ export function drawComparison<T>(h: ElementMaker<T>, comparison: Comparison, ma
     grid(charts.slice(LEADING_CHARTS)),
     ...(moved.length === 0 ? [] : [h("h2", {}, MOVED_TITLE), grid(movedCharts(moved, "after", "before"))]),
     h("div", { class: "charts" }, ...cards),
+    ...(details === undefined ? [] : make.table(details)),
   ];
 }

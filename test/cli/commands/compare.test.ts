@@ -31,10 +31,10 @@ test("compare shows what changed and by how much", async () => {
   assert.equal(code, 0);
   assert.match(
     out,
-    /^before {2}movies-baseline-\S+: finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may distort the results\nafter /,
+    /^Worse than before: p\(95\) rose from 10ms to 12ms \(\+20%\)\.\n\nbefore {2}movies-baseline: run \S+, finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may distort the results\nafter /,
   );
-  assert.match(out, /^http_req_duration med +10ms +12ms +\+20% +±1% +worse$/m);
-  assert.match(out, /^http_req_failed rate +0\.013% +0\.013% +\+0% +±\d/m);
+  assert.match(out, /^http_req_duration med +10ms +12ms +\+20% +\+19% to \+21% +worse$/m);
+  assert.match(out, /^http_req_failed rate +0\.013% +0\.013% +- +- +same$/m);
 });
 
 for (const [after, maxWorse, code] of [
@@ -52,7 +52,7 @@ test("only the statistics that exceed --max-worse are listed", async () => {
   const { err } = await runCli(["compare", file(10), file(12), "--max-worse", "15"]);
   assert.equal(
     err,
-    "warning: it takes 5 baselines to know how much runs differ by chance; until you have that many earlier runs, the comparison is rough\n" +
+    "warning: it takes 5 baselines to know the noise\n" +
       "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n" +
       "FAILED: http_req_duration med is 20% worse than the baseline, maybe by chance; 3 figures are worse; 12 of 89776 requests failed\n",
   );
@@ -90,7 +90,12 @@ test("--json prints the changes as JSON", async () => {
   const { out } = await runCli(["compare", file(10), file(20), "--json"]);
   const { before, after, changes } = JSON.parse(out);
   assert.deepEqual([before, after], [fullSummary().run, fullSummary().run]);
-  assert.deepEqual(changes[2], {
+  const { range, ...median } = changes[2];
+  assert.deepEqual(
+    range.map((ms) => ms.toFixed(1)),
+    ["19.8", "20.2"],
+  );
+  assert.deepEqual(median, {
     metric: "http_req_duration",
     statistic: "med",
     before: 10,
@@ -120,7 +125,7 @@ test("a summary that the last release wrote opens in report and compare, without
   assert.match(report.err, /✓ .*'rate<0\.01'[^]*\nPASSED: 1 threshold held; 38 requests, none failed\n$/);
   const { code, out } = await runCli(["compare", released, released]);
   assert.equal(code, 0);
-  assert.match(out, /^before .*\nafter .*\n\n/);
+  assert.match(out, /^Not clearly different from before: .*\n\nbefore .*\nafter .*\n\n/);
 });
 
 test("--json lists an endpoint with several methods under its own name too", async () => {
@@ -201,8 +206,8 @@ test("every format marks the same figure as worse, for two runs and for more", a
     [...before, slow],
   ]) {
     const outOf = async (...flags) => (await runCli(["compare", ...files, "--max-worse", "20", ...flags])).out;
-    assert.match(await outOf(), /^search med .* worse$/m);
-    assert.match(await outOf("--markdown", "-"), /^## ❌ FAILED: `search[^]*\n\| `search med` .* worse \|$/m);
+    assert.match(await outOf(), /^search (med|p\(95\)) .* worse$/m);
+    assert.match(await outOf("--markdown", "-"), /^## ❌ FAILED: `search[^]*\n\| `search (med|p\(95\))` .* worse \|$/m);
     assert.match(await outOf("--html", "-"), /<strong>FAILED<\/strong>: search[^]*search med[^]*badge bad">worse/);
     const { baseline, outcome } = JSON.parse(await outOf("--json"));
     assert.deepEqual([baseline.worse[0].metric, outcome.exitCode], ["http_req_duration{name:search}", 99]);

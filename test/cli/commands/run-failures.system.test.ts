@@ -148,6 +148,6 @@ it("a plan of 5,000 steps sends each once, and its summary is short and shows th
   const compared = await loadswarm("compare", run.file, join(folder, "slower.json"));
   assert.match(
     compared.stdout,
-    /http_req_failed[^]*\/item\/2345.*\+900% +- +too few samples\n[^]*… and \d+ more figures/,
+    /^Not clearly different[^]*http_req_failed[^]*\n10000 figures had too few samples to be judged\.\n$/,
   );
 });
