@@ -43,7 +43,9 @@ function amountText(loads: readonly number[], { unit, steps }: Breakpoint): stri
   const step = steps.findLast(({ rate }) => rate === loads[0])!;
   const requests = loads.map((load) => Number(((step.requestsPerSecond * load) / step.rate).toPrecision(3)));
   const last = unit === undefined ? `${trim(loads.at(-1)!)} iterations/s` : loadText(loads.at(-1)!, step);
-  return `${[...loads.slice(0, -1).map((load) => trim(load)), last].join(" to ")} (${requests.join(" to ")} requests/s)`;
+  const amount = [...loads.slice(0, -1).map((load) => trim(load)), last].join(" to ");
+  // A search from before 0.7 has no requests per second.
+  return Number.isFinite(step.requestsPerSecond) ? `${amount} (${requests.join(" to ")} requests/s)` : amount;
 }
 
 /** The last line of every search. */
@@ -149,7 +151,7 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     `${i + 1}${step.passed ? "" : `: ${step.reason}`}`,
     loadText(step.rate, step),
     perSecond(step.achievedRate),
-    perSecond(step.requestsPerSecond),
+    Number.isFinite(step.requestsPerSecond) ? perSecond(step.requestsPerSecond) : "-",
     ...[step.p50, step.p95, step.p99].map(duration),
     failedText(step),
     (step.passed ? good : bad)(resultText(step)),
