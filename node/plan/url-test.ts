@@ -13,8 +13,10 @@ export function planNameOf(url: URL): string {
 /** Returns the method and path, as in `GET /search`, if the test is that of a bare URL. `steps` has the steps' names. */
 export function urlRequestOf(name: string, [target = ""]: readonly string[], steps: readonly string[]): string | null {
   const url = URL.parse(target);
-  if (url === null || planNameOf(url) !== name || steps.length !== 1 || steps[0]!.includes("{{")) return null;
-  return steps[0]!.replace(target, "").replace(/\?.*/s, "").slice(0, MAX_REQUEST_LENGTH);
+  if (url === null || planNameOf(url) !== name || steps.length !== 1) return null;
+  const request = steps[0]!.replace(target, "").replace(/\?.*/s, "");
+  // A file of URLs has the same name, and a variable in place of the URL.
+  return request.includes(" {{") ? null : request.slice(0, MAX_REQUEST_LENGTH);
 }
 
 /** Returns the field `request` of a summary or a listed run. */

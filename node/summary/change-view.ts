@@ -1,7 +1,7 @@
 // Puts changes into words and rows. The terminal, Markdown, the report and the console all show these.
 
 import type { Change, Regression, Summary } from "../core/summary-type.ts";
-import { counted, percent, trim } from "./format.ts";
+import { counted, percent } from "./format.ts";
 import { baseName, thresholdValue } from "./metrics.ts";
 import { select, type Selection } from "./selection.ts";
 
@@ -49,7 +49,7 @@ export const CHANGE_COLUMNS = ["figure", "before", "after", "change", "range", "
 /** A share of failures often rises from 0, so it changes by percentage points. */
 function extentOf(one: Change): Record<"change" | "range", string> {
   const { before, after, noise } = one;
-  const points = (value: number): string => signOf(value - before) + trim(100 * Math.abs(value - before));
+  const points = (value: number): string => signOf(value - before) + percent(Math.abs(value - before)).slice(0, -1);
   if (isOfFailures(one))
     return { change: `${points(after)} points`, range: one.range?.map(points).join(" to ") ?? "-" };
   // A comparison from before 0.11 has only the noise, which is a factor in both directions.

@@ -74,8 +74,9 @@ it("a terminal gets our colours, but not those of a name", async () => {
 
 it("tables, descriptions, diagnostics and errors show names as text", async () => {
   const invalid = file("invalid", plan({ [HOSTILE]: 1, target: HOSTILE }));
+  const labelled = file("labelled", { ...JSON.parse(readFileSync(SUMMARY, "utf8")), label: HOSTILE });
   for (const argv of [
-    ["compare", SUMMARY, SUMMARY],
+    ["compare", SUMMARY, labelled],
     ["validate", file("plan", plan())],
     ["validate", invalid],
     ["report", invalid],

@@ -2,6 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseOrThrow } from "../../node/loader/files/plan-file.ts";
+import { requestOfPlan } from "../../node/plan/url-test.ts";
 import { changeRow } from "../../node/summary/change-view.ts";
 import { answerText } from "../../node/summary/comparing/answer.ts";
 import { judge } from "../../node/summary/comparing/baseline.ts";
@@ -15,6 +17,7 @@ import { comparisonMarkdown, comparisonPage } from "../../node/summary/rendering
 import { overlaysOf } from "../../node/summary/rendering/overlay.ts";
 import { timelineOf } from "../../node/summary/rendering/timeline.ts";
 import { runName, testName } from "../../node/summary/run-name.ts";
+import { planOfUrl } from "../../node/tools/flow/loader/url/url-plan.ts";
 import { runMaker } from "./noisy-runs.ts";
 
 const steady = runMaker(0);
@@ -109,6 +112,16 @@ test("a run is named by its label, or else by its test with a URL's method and p
   assert.equal(testName({ plan: "shop.test-81", request: "GET /a", label: "new" }), "shop.test-81 GET /a");
   assert.equal(runName({ ...ofUrl("GET /a"), label: "new" }), "new");
   assert.equal(runName({ ...ofUrl("GET /a"), plan: "shop" }), "shop");
+});
+
+test("the plan of a bare URL gives its request before any has been sent", () => {
+  const { plan } = parseOrThrow(
+    JSON.stringify(planOfUrl(new URL("http://shop.test:81/a?b=1"), { method: "PUT" })),
+    "url",
+    null,
+  );
+  assert.deepEqual(requestOfPlan(plan), { request: "PUT /a" });
+  assert.deepEqual(requestOfPlan({ ...plan, name: "shop" }), {});
 });
 
 test("another method or path is another test, which is never better, worse or part of the trend", () => {
