@@ -126,7 +126,7 @@ const COMMANDS = {
   watch: async () => assert.match(await loadswarm("watch", finished, ...to), /3 requests/),
   report: async () => assert.match(await loadswarm("report", "published.json"), /3 requests/),
   failures: async () => assert.match(await loadswarm("failures", finished, ...to), /> GET http:\S+\/published/),
-  compare: async () => assert.match(await loadswarm("compare", "published.json", finished, ...to), /p\(95\)/),
+  compare: async () => assert.match(await loadswarm("compare", "published.json", finished, ...to), /the median stayed/),
   accept: async () => assert.ok((await loadswarm("accept", finished, ...to)).includes(finished)),
   async console(t) {
     const url = await printed(t, /(?<=^console: )\S+(?=\n)/m, "console", ...to);

@@ -151,7 +151,7 @@ function viewOf(comparison: Comparison, judged: Summary | null, data: object): V
 }
 
 function ofTrend(summaries: readonly Summary[], judged: Summary | null): View {
-  const runs = judged === null ? summaries : summaries.with(-1, judged);
+  const runs = judged === null ? summaries : [...summaries.slice(0, -1), judged];
   const trend = runTrend(runs);
   const findings = linesOf(trendFindings(trend).map(({ text }) => text));
   return {
