@@ -150,7 +150,6 @@ export function summarise(
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
     ...plannedOf(plan, merged, clock),
-    ...requestOfPlan(plan),
     ...missesOf(merged),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
@@ -318,12 +317,16 @@ function breakdownOf(
   };
 }
 
-function plannedOf(plan: Plan, { readings }: Merged, clock: Clock): Pick<Summary, "plannedSeconds" | "targets"> {
+function plannedOf(
+  plan: Plan,
+  { readings }: Merged,
+  clock: Clock,
+): Pick<Summary, "plannedSeconds" | "targets" | "request"> {
   const used = [...readings.tableOf(ORIGINS).by("origin").keys()].sort().slice(0, MAX_ORIGINS);
   const targets = (used.length > 0 ? used : plan.targets).map(maskUrl);
   const plannedMs = expectedDurationMs(plan, clock.elapsedMs);
   const planned = isForever(plannedMs) ? {} : { plannedSeconds: round(plannedMs / 1000) };
-  return { ...planned, ...(targets.length > 0 && { targets }) };
+  return { ...planned, ...(targets.length > 0 && { targets }), ...requestOfPlan(plan) };
 }
 
 /** Returns the members that have finished. A member that never got any load counts as finished even without a report. */
