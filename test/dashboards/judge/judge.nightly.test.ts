@@ -152,9 +152,15 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
       cart: digits(steps.cart.requests),
       [ODD_NAME]: digits(steps[ODD_NAME].requests),
     });
-    await page.tab.getByLabel("Request", { exact: true }).click();
+    await page.tab
+      .getByTestId("data-testid template variable")
+      .filter({ hasText: "Request" })
+      .getByRole("combobox")
+      .click();
     await page.tab.getByRole("option", { name: ODD_NAME }).click();
-    await page.click(page.tab.getByRole("heading", { name: "Verdict" }));
+    // The menu applies its choices when it closes.
+    await page.tab.mouse.click(SCREEN.width / 2, 10);
+    await page.settled();
     assert.deepEqual(
       [await page.text("Requests"), Object.keys(await counts())],
       [digits(steps[ODD_NAME].requests), [ODD_NAME]],
@@ -270,7 +276,7 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
       "--baseline",
       "last",
       "--max-worse",
-      "10%",
+      "10",
       "--json",
       json,
     );
