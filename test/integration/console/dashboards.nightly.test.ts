@@ -343,7 +343,7 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   });
 
   it("a run has rows only for its own protocols, and a gRPC call has its name", async () => {
-    assert.deepEqual((await choicesOf("protocols", "script")).protocol, ["grpc", "sse"]);
+    assert.deepEqual((await choicesOf("protocols", "script")).protocol, ["grpc"]);
     const [{ metric }] = await prometheus.query(`loadswarm_operations_total{protocol="grpc"}`);
     assert.match(metric.method, /Echo\/Chat$/);
   });
