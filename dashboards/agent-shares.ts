@@ -130,7 +130,9 @@ export const AGENT_SHARES: Row = {
         sortBy: "worst state",
       },
       { name: "agent", label: "instance" },
-      ...labelColumns("node", "zone", "version"),
+      ...labelColumns("node"),
+      { name: "zone", label: "zone", widthPx: 125 },
+      { name: "version", label: "version", widthPx: 75 },
       {
         name: "worst state",
         expr: `${WORST_OR_LEFT} * on(instance) group_left(node, zone, version) topk by(instance) (1, last_over_time(${INFO}[$__range]))`,

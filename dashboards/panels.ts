@@ -128,7 +128,7 @@ const DASHED = [
 /** A percentile or a fraction of no requests is NaN. */
 export const NAN_AS_DASH: ValueMapping = {
   type: MappingType.SpecialValue,
-  options: { match: SpecialValueMatch.NotANumber, result: { text: "–", color: "text" } },
+  options: { match: SpecialValueMatch.NullAndNan, result: { text: "–", color: "text" } },
 };
 
 const IS_DASHED = /^(planned.*|base|p95 of successful)$/;

@@ -12,7 +12,7 @@ import { countVariables } from "./variables.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
 const PROTOCOL = `,protocol="\${protocol}"`;
-const NO_OPERATIONS = "The run has used only HTTP in this time range";
+const NO_OPERATIONS = "No calls or messages were timed in this range";
 
 /** Drivers record their metrics as scripts do, so these are exported like custom metrics, with trends in milliseconds. */
 const OF_DRIVERS = [

@@ -22,9 +22,9 @@ import {
   sharpRate,
   total,
 } from "./run-queries.ts";
-import { VERDICT_PANELS } from "./run-verdict.ts";
+import { VERDICT_PANELS, WHAT_HAPPENED } from "./run-verdict.ts";
 
-const GRAPH = { width: 8, height: 8 };
+const GRAPH = { width: 8, height: 7 };
 const RUN_INFO = `loadswarm_run_info{${F}}`;
 
 /** Has a result if the run began before the range, so that the totals of its summary do not apply. */
@@ -60,8 +60,8 @@ const troubleCount = (id: number, title: string, description: string, count: str
  */
 const SHARES = `clamp_min(sum(${latest("loadswarm_swarm_share_ratio")} and on(instance) ${latest(RUN_INFO)}), 1)`;
 const ACTIVE_VUS = `sum(${latest(`loadswarm_vus{${F}}`)}) / ${SHARES}`;
-/** The median ignores the last value of a crashed agent while the number changes. */
-const PLANNED_VUS = `sum(quantile by(scenario) (0.5, ${latest(`loadswarm_planned_vus{${F}}`)}))`;
+/** The median ignores the last value of a crashed agent while the number changes. The plain selector ends with the run. */
+const PLANNED_VUS = `sum(quantile by(scenario) (0.5, ${latest(`loadswarm_planned_vus{${F}}`)} and loadswarm_planned_vus{${F}}))`;
 
 /** A request without a status is named by its outcome. Agents before 0.11 push only the class of a status. */
 function responses(outcome: string, withoutStatus: string): string {
@@ -112,9 +112,9 @@ export const FIRST_SCREEN: Row = {
       { expr: perSecond(ITERATIONS, SCENARIO), legend: "started" },
       { expr: perSecond(DROPPED, SCENARIO), legend: "dropped" },
       { expr: PLANNED_VUS, legend: "planned VUs" },
-      { expr: `${ACTIVE_VUS} and on() count(${latest(`loadswarm_planned_vus{${F}}`)})`, legend: "active VUs" },
+      { expr: `${ACTIVE_VUS} and on() ${PLANNED_VUS}`, legend: "active VUs" },
     ).overrideByRegexp("/VUs$/", [
-      { id: "unit", value: "suffix: VUs" },
+      { id: "unit", value: "suffix:VUs" },
       { id: "decimals", value: 0 },
       { id: "custom.axisPlacement", value: "right" },
       { id: "custom.fillOpacity", value: 0 },
@@ -147,6 +147,7 @@ export const FIRST_SCREEN: Row = {
     )
       .overrideByQuery("A", shades("green"))
       .overrideByQuery("B", shades("red")),
+    WHAT_HAPPENED,
   ],
 };
 

@@ -107,6 +107,7 @@ const LATENCY_DETAILS: Row = {
         description:
           "Delay from the intended to the actual start of an iteration. Above 50 ms the generator is strained, and an iteration is dropped once it is 1 s late, unless the plan sets lateLimit.",
         unit: "s",
+        noValue: "The test has no arrival rate",
         width: 24,
         limits: [[0.05, "orange"]],
       },

@@ -8,7 +8,8 @@ import { F } from "./run-queries.ts";
 import { rows } from "./tables.ts";
 import { GENERATOR_VERDICTS, STATES, THRESHOLD_RESULTS, VERDICTS } from "./verdict-colours.ts";
 
-const TABLE_HEIGHT = 6;
+/** The thresholds stand beside the verdict and the periods, and are as high as both. */
+const [VERDICT_HEIGHT, PERIODS_HEIGHT, LEFT_WIDTH] = [4, 6, 13];
 
 /** A run that has not ended has no verdict, so its state is shown. */
 const STATUS = withMatch(withJoined(REPORT.described, "status", "", "state"), "status", "$1", "result", "([A-Z].*)");
@@ -24,8 +25,17 @@ const unreportedThresholds = (isOk: number, result: string): string =>
     "result",
     result,
   );
-const thresholds = (results: string, rank: number): string =>
-  `${rank} + 0 * max by(threshold, value, result) ${REPORT.rows("threshold", `result=~"${results}"`)}`;
+/** Grafana wraps a text only at spaces, so a selector gets one before it. */
+function thresholds(results: string, rank: number): string {
+  const spaced = withMatch(
+    REPORT.rows("threshold", `result=~"${results}"`),
+    "threshold",
+    "$1 $2",
+    "threshold",
+    "([^{]+)([{].*)",
+  );
+  return `${rank} + 0 * max by(threshold, value, result) (${spaced})`;
+}
 
 /** A figure of a run that is no longer reported would look like its result. */
 const whileKnown = (figure: string): string =>
@@ -52,6 +62,7 @@ export const VERDICT_PANELS = [
       description: "The first word of the run's summary, or its state until then. PASSED is orange if it has warnings.",
       mappings: [...VERDICTS, ...STATES],
       noValue: "unknown",
+      height: VERDICT_HEIGHT,
     },
     STATUS,
     "status",
@@ -60,8 +71,8 @@ export const VERDICT_PANELS = [
     {
       title: "Why",
       description: "The first line of the run's summary. During the run, this names what is going wrong.",
-      width: 20,
-      height: 3,
+      width: LEFT_WIDTH - 4,
+      height: VERDICT_HEIGHT,
     },
     { name: "headline", label: "headline" },
     {
@@ -75,33 +86,17 @@ export const VERDICT_PANELS = [
   ).showHeader(false),
   rows(
     {
-      title: "What happened",
-      description: "The twenty most serious periods of the summary's timeline. The graphs mark them too.",
-      noValue: "No period of trouble was reported",
-      width: 13,
-      height: TABLE_HEIGHT,
-      sortBy: "from",
-      isAscending: true,
-    },
-    { name: "from", expr: `1000 * ${periodTime("start")}`, unit: "time:HH:mm:ss", widthPx: 85 },
-    { name: "to", expr: `1000 * ${periodTime("end")}`, unit: "time:HH:mm:ss", widthPx: 85 },
-    { name: "side", label: "side", widthPx: 90 },
-    { name: "what", label: "text" },
-    { name: "revision", expr: `max by(period, side, text) ${REPORT.rows("period")}`, isHidden: true },
-  ),
-  rows(
-    {
       title: "Thresholds",
       description: "Each threshold with its value since the start of the run. The crossed ones come first.",
       noValue: "No threshold was reported",
-      width: 11,
-      height: TABLE_HEIGHT,
+      width: 24 - LEFT_WIDTH,
+      height: VERDICT_HEIGHT + PERIODS_HEIGHT,
       sortBy: "rank",
       isAscending: true,
     },
     { name: "threshold", label: "threshold" },
-    { name: "value", label: "value", widthPx: 120 },
-    { name: "result", label: "result", mappings: THRESHOLD_RESULTS, widthPx: 120 },
+    { name: "value", label: "value", widthPx: 110 },
+    { name: "result", label: "result", mappings: THRESHOLD_RESULTS, widthPx: 110 },
     {
       name: "rank",
       expr: [
@@ -138,3 +133,20 @@ export const VERDICT_PANELS = [
   ),
   generatorTile(44),
 ];
+
+/** It must come last in its row, because the builder places each panel after the one before. */
+export const WHAT_HAPPENED = rows(
+  {
+    id: 45,
+    title: "What happened",
+    description: "The twenty most serious periods of the summary's timeline. The graphs mark them too.",
+    noValue: "No period of trouble was reported",
+    sortBy: "from",
+    isAscending: true,
+  },
+  { name: "from", expr: `1000 * ${periodTime("start")}`, unit: "time:HH:mm:ss", widthPx: 85 },
+  { name: "to", expr: `1000 * ${periodTime("end")}`, unit: "time:HH:mm:ss", widthPx: 85 },
+  { name: "side", label: "side", widthPx: 90 },
+  { name: "what", label: "text" },
+  { name: "revision", expr: `max by(period, side, text) ${REPORT.rows("period")}`, isHidden: true },
+).gridPos({ x: 0, y: VERDICT_HEIGHT, w: LEFT_WIDTH, h: PERIODS_HEIGHT });

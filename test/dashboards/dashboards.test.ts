@@ -101,7 +101,8 @@ for (const [name, dashboard] of dashboards) {
         // Maxima, means and sums over a window are about the past, in which a crashed agent has its place.
         const latest = expr.replace(/(max|avg|sum|count)_over_time\([^()]*\](?: @ end\(\))?\)/g, "vector(1)");
         // An agent counts as silent if Prometheus still has its last value, and it has not pushed lately.
-        if (/loadswarm_agent_info\) unless/.test(expr)) continue;
+        // Planned VUs are also held against that value.
+        if (/loadswarm_agent_info\) unless| and loadswarm_planned_vus/.test(expr)) continue;
         for (const { metric, window } of parse(resolve(latest, variables)).selectors)
           // Reports and the final figures of a run outlast their agents.
           if (

@@ -170,12 +170,12 @@ class Page {
         .map((one) => {
           const [heading, grid] = [one.querySelector("h2"), one.querySelector("[role=grid]")];
           const faults = {
-            "its title is clipped": heading.scrollWidth > heading.clientWidth,
+            "its title is clipped": heading?.scrollWidth > heading?.clientWidth,
             "it scrolls sideways": grid !== null && grid.scrollWidth > grid.clientWidth,
             "it has no data": /No data|Data outside|Data is missing/.test(one.innerText),
           };
           const isWhole = one.getBoundingClientRect().bottom <= innerHeight;
-          return { title: heading.textContent, isWhole, faults: Object.keys(faults).filter((name) => faults[name]) };
+          return { title: heading?.textContent, isWhole, faults: Object.keys(faults).filter((name) => faults[name]) };
         }),
     );
   }
