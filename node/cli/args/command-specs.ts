@@ -223,7 +223,7 @@ export const COMMAND_SPECS = {
     options: [...LOAD, ...INPUTS, ...SCRIPT_OPTIONS, JSON_FLAG],
   },
   debug: {
-    summary: "run one iteration of each scenario and print every request and response",
+    summary: "run one iteration of each scenario and print its requests, the failed ones in full",
     positionals: [SOURCE_ARGUMENT],
     options: [
       flag("scenario", "list", "NAME,…", "run only these scenarios (default: all)", { default: [] }),
@@ -233,7 +233,8 @@ export const COMMAND_SPECS = {
       ...SCRIPT_OPTIONS,
       ALLOW_TARGET,
       SECRETS_DIR,
-      { name: "full-bodies", type: "boolean", default: false, help: "print bodies and values in full, however long" },
+      toggle("verbose", "also print the headers and bodies of requests that passed"),
+      { name: "full-bodies", type: "boolean", default: false, help: "like --verbose, and cut no body or value short" },
       { name: "show-secrets", type: "boolean", default: false, help: "print credentials instead of masking them" },
     ],
   },

@@ -1,4 +1,4 @@
-// `loadswarm debug` runs setup, one iteration of each scenario and teardown, and prints all that they send and receive.
+// `loadswarm debug` runs setup, one iteration of each scenario and teardown, and prints their requests.
 
 import { guardOf } from "../../agent/config/config.ts";
 import { SecretsDirectory } from "../../agent/runs/secrets.ts";
@@ -26,8 +26,9 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
   const scenarios = chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario));
   // This is the policy of an agent that runs solo, so `debug` allows exactly the targets that `run` does.
   const guard = guardOf(await allowedTargets(plan, values["allow-target"], io), null);
+  const isVerbose = values.verbose || values["full-bodies"];
   const debug = toolOf(plan).hooks?.().debug;
-  if (debug !== undefined) return debug(plan, guard, values, io);
+  if (debug !== undefined) return debug(plan, guard, { ...values, verbose: isVerbose }, io);
   const files = filesOf(loaded);
   const directory = new SecretsDirectory(values["secrets-dir"], []);
   const input: DebugInput = {
@@ -37,6 +38,7 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     secrets: await directory.read([...secretNames(plan), ...(plan.hasCode ? await directory.list() : [])]),
     showsSecrets: values["show-secrets"],
     hasFullBodies: values["full-bodies"],
+    isVerbose,
   };
   const write = (text: string): void => void io.stdout.write(text);
   if (!plan.runsInSandbox) {

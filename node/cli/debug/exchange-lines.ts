@@ -53,7 +53,7 @@ export function responseLines(protocol: Protocol, exchange: Exchange, style: Sty
       // On a WebSocket, only the step that opens the connection gets a response with headers.
       if (protocol === "ws" && headers.length === 0) return body;
       if (exchange.status === 0) return [];
-      return messageLines(`${exchange.status} ${reasonOfStatus(exchange.status, NO_BODY)}`, headers, body, style);
+      return messageLines(statusLine(exchange.status), headers, body, style);
     case "grpc": {
       if (headers.length === 0) return [];
       const [code] = GRPC_CODES[Number(exchange.header("grpc-status"))] ?? ["UNKNOWN"];
@@ -63,6 +63,10 @@ export function responseLines(protocol: Protocol, exchange: Exchange, style: Sty
     default:
       return body;
   }
+}
+
+export function statusLine(status: number): string {
+  return `${status} ${reasonOfStatus(status, NO_BODY)}`;
 }
 
 export function messageLines(start: string, fields: readonly string[], body: string[], { masking }: Style): string[] {
@@ -82,4 +86,9 @@ export function timingsOf({ setup, startMs, writtenMs, firstByteMs, endMs }: Exc
     phases.push(["waiting", firstByteMs - writtenMs], ["receiving", endMs - firstByteMs]);
   const parts = phases.map(([name, ms]) => `${name} ${Math.max(0, ms).toFixed(1)}`).join(", ");
   return `${(endMs - startMs).toFixed(1)} ms${parts === "" ? "" : ` (${parts})`}`;
+}
+
+/** Formats the one line of a request that passed. A name with a slash only repeats the address in `sent`. */
+export function passedLine(name: string, [sent, ...facts]: readonly string[]): string {
+  return `  ✓ ${sent && name.includes("/") ? "" : `${name}: `}${[sent, ...facts].filter(Boolean).join(", ")}`;
 }

@@ -27,6 +27,7 @@ export interface DebugInput {
   readonly secrets: RunInputs["secrets"];
   readonly showsSecrets: boolean;
   readonly hasFullBodies: boolean;
+  readonly isVerbose: boolean;
 }
 
 type Host = Pick<JobHost<string>, "files" | "emit">;
@@ -45,12 +46,12 @@ class DebugRun {
   #exitCode: number | null = null;
 
   constructor(input: DebugInput, { files, emit }: Host) {
-    const { plan, showsSecrets, hasFullBodies } = input;
+    const { plan, showsSecrets, hasFullBodies, isVerbose } = input;
     this.#resources = { files, secrets: input.secrets, setupData: null, log() {}, abort() {} };
     const { mask } = showsSecrets ? new Credentials() : Credentials.of(this.#resources, plan);
     const masking = showsSecrets ? NO_MASKING : new Secrets(plan, mask);
     this.#input = input;
-    this.#transcript = new Transcript((text) => emit(mask(text)), { masking, hasFullBodies }, plan);
+    this.#transcript = new Transcript((text) => emit(mask(text)), { masking, hasFullBodies }, plan, isVerbose);
   }
 
   async run(): Promise<number> {

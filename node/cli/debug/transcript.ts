@@ -1,4 +1,4 @@
-// Observes the iterations of `debug`, and prints each step with its request, its response and its results.
+// Observes the iterations of `debug`, and prints a line for each step that passed and the whole of one that failed.
 
 import { printable } from "../../common/printable.ts";
 import type { LogLine } from "../../engine/resources.ts";
@@ -14,7 +14,7 @@ import { hintFor } from "../../summary/judging/hints.ts";
 import type { TestKind } from "../../summary/judging/test-kind.ts";
 import type { Style } from "./body-lines.ts";
 import { checkLine, shortened } from "./check-line.ts";
-import { requestLines, responseLines, timingsOf } from "./exchange-lines.ts";
+import { passedLine, requestLines, responseLines, statusLine, timingsOf } from "./exchange-lines.ts";
 
 interface Tally {
   total: number;
@@ -31,6 +31,11 @@ interface Begun {
   /** The step's checks that have been reported so far. */
   readonly checks: Check[];
   isAnswered: boolean;
+  /** The lines that are printed only if the step fails. It is null once they are printed as they come. */
+  held: string[] | null;
+  /** The first lines of the step's requests, of which there are several after a redirect. */
+  readonly sent: string[];
+  readonly captured: string[];
 }
 
 export class Transcript implements Observer {
@@ -38,6 +43,7 @@ export class Transcript implements Observer {
   readonly #style: Style;
   readonly #tallies = { request: newTally(), check: newTally(), capture: newTally() };
   readonly #test: TestKind;
+  readonly #isVerbose: boolean;
   /** The plan's request steps, by name. Empty for a script. */
   readonly #planned: ReadonlyMap<string, RequestStep>;
   /** The steps of the current scenario, setup or teardown. Null unless every step runs exactly once and in order. */
@@ -46,6 +52,8 @@ export class Transcript implements Observer {
   #steps = 0;
   /** Requests that are waiting for a response. `parallel` and `http.batch` can have several at once. */
   #open: Begun[] = [];
+  /** The latest requests that were sent together. If the test fails outside a step, they are the likely cause. */
+  #latest: Begun[] = [];
   /** The step that the most recently printed lines belong to. */
   #current: Begun | null = null;
   /** The titles of the sections that have failed. */
@@ -54,7 +62,8 @@ export class Transcript implements Observer {
   /** Lines that are not printed yet. A response waits for its captures, because captured secrets must be masked. */
   #pending: (() => readonly string[])[] = [];
 
-  constructor(write: (text: string) => void, style: Style, plan: Plan) {
+  constructor(write: (text: string) => void, style: Style, plan: Plan, isVerbose: boolean) {
+    this.#isVerbose = isVerbose;
     this.#write = write;
     this.#style = style;
     this.#test = plan.hasCode ? "script" : "plan";
@@ -72,10 +81,12 @@ export class Transcript implements Observer {
     this.#title = title;
     this.#steps = 0;
     this.#open = [];
+    this.#latest = [];
     this.#print([title]);
   }
 
   endSection(): void {
+    for (const unanswered of this.#open) this.#reveal(unanswered);
     const left = (this.#flow ?? []).slice(this.#steps).filter(({ kind }) => kind === "request").length;
     this.#print(left === 0 ? [""] : ["", `The iteration ended here, with ${counted(left, "request")} left.`, ""]);
   }
@@ -89,6 +100,7 @@ export class Transcript implements Observer {
   /** Prints why the section has failed. */
   fail(why: string): void {
     this.#failed.add(this.#title);
+    this.#revealLatest();
     const [first, ...rest] = this.#style.masking.text(why).split("\n");
     this.#print(["", `✗ ${first}`, ...rest]);
   }
@@ -105,6 +117,8 @@ export class Transcript implements Observer {
 
   onRequest(step: ObservedStep, request: PreparedRequest): void {
     const begun = this.#begin(step);
+    if (this.#open.length === 0) this.#latest = [];
+    this.#latest.push(begun);
     this.#open.push(begun);
     this.#printRequest(begun, request);
   }
@@ -118,13 +132,17 @@ export class Transcript implements Observer {
     this.#resume(begun);
     this.#style.masking.learnHeaders(redirect.headers?.() ?? []);
     const cause = redirect.status === 401 ? "  sent again with credentials:" : "  redirected:";
-    this.#print([...this.#responseLines(begun, redirect), `  time ${timingsOf(redirect)}`, cause]);
+    this.#detail(begun, () => [...this.#responseLines(begun, redirect), `  time ${timingsOf(redirect)}`, cause]);
+    this.#print([]);
     this.#printRequest(begun, request);
   }
 
   onUnsent(step: ObservedStep, kind: ErrorKind, reason: string): void {
     count(this.#tallies.request, false);
-    this.#print(this.#failureLines(this.#begin(step), kind, 0, reason));
+    const begun = this.#begin(step);
+    this.#latest = [begun];
+    this.#reveal(begun);
+    this.#print(this.#failureLines(begun, kind, 0, reason));
   }
 
   onResponse(step: ObservedStep, exchange: Exchange, isFailed: boolean): void {
@@ -138,7 +156,9 @@ export class Transcript implements Observer {
     count(this.#tallies.request, !isFailed);
     begun.isAnswered = error === null;
     this.#style.masking.learnHeaders(exchange.headers?.() ?? []);
-    this.#pending.push(() => [
+    if (isFailed) this.#reveal(begun);
+    this.#brief(begun, () => this.#factsOf(begun, exchange));
+    this.#detail(begun, () => [
       ...this.#responseLines(begun, exchange),
       ...noteLines(begun.request, exchange),
       `  time ${timingsOf(exchange)}`,
@@ -150,13 +170,18 @@ export class Transcript implements Observer {
     count(this.#tallies.check, passed);
     const step = this.#step;
     // A script's check belongs to no step, so print only its name and result.
-    if (step === undefined) return this.#print([`  ${passed ? "✓" : "✗"} check ${this.#style.masking.text(given)}`]);
+    if (step === undefined) {
+      if (!passed) this.#revealLatest();
+      if (!passed || this.#isVerbose) this.#print([`  ${passed ? "✓" : "✗"} check ${this.#style.masking.text(given)}`]);
+      return;
+    }
+    if (!passed) this.#reveal(this.#current!);
     const reported = this.#current!.checks;
     const check = step.checks.find((one) => one.name === given && !reported.includes(one))!;
     reported.push(check);
     // A check's default name starts with the step's name, so strip that prefix.
     const name = check.name.startsWith(`${step.name}: `) ? check.name.slice(step.name.length + 2) : check.name;
-    this.#pending.push(() => [`  ${checkLine({ ...check, name }, passed, actual, this.#style)}`]);
+    this.#detail(this.#current!, () => [`  ${checkLine({ ...check, name }, passed, actual, this.#style)}`]);
   }
 
   onCapture(variable: string, value: string | null, problem?: string | null, nearest = ""): void {
@@ -166,19 +191,26 @@ export class Transcript implements Observer {
       const { source } = this.#step!.captures.find((capture) => capture.variable === variable)!;
       const place = placeOf(source);
       const why = this.#current!.isAnswered ? (problem ?? `${source.kind} ${place} found nothing`) : "no response";
+      this.#reveal(this.#current!);
       this.#pending.push(() => [`  ✗ capture ${variable}: ${why}${nearest && ` (${nearest})`}`]);
       return;
     }
     masking.learnCapture(variable, value);
     const mask = (text: string): string => masking.capture(variable, text);
-    this.#pending.push(() => [`  ✓ capture ${variable} = ${shortened(value, mask, this.#style)}`]);
+    this.#current!.captured.push(variable);
+    this.#detail(this.#current!, () => [`  ✓ capture ${variable} = ${shortened(value, mask, this.#style)}`]);
   }
 
   onCall(name: string, durationMs: number, error: string | null): void {
     count(this.#tallies.request, error === null);
-    this.#begin({ name, protocol: "http" });
+    const begun = this.#begin({ name, protocol: "http" });
+    const took = formatDuration(Math.round(durationMs));
+    this.#latest = [begun];
+    if (error !== null) this.#reveal(begun);
     const outcome = error === null ? "✓ the call took" : `✗ ${this.#style.masking.text(error)}, after`;
-    this.#print([`  ${outcome} ${formatDuration(Math.round(durationMs))}`]);
+    this.#brief(begun, () => ["", `the call took ${took}`]);
+    this.#detail(begun, () => [`  ${outcome} ${took}`]);
+    this.#print([]);
   }
 
   onThink(durationMs: number): void {
@@ -196,19 +228,71 @@ export class Transcript implements Observer {
   #begin(step: ObservedStep): Begun {
     const total = this.#flow === null ? "" : `/${this.#flow.length}`;
     const title = `[${++this.#steps}${total}] ${step.name}`;
-    const begun = { step, title, request: null, hop: null, checks: [], isAnswered: false };
-    this.#print(["", this.#titleOf(begun)]);
+    const held = this.#isVerbose ? null : [];
+    const begun = {
+      step,
+      title,
+      request: null,
+      hop: null,
+      checks: [],
+      isAnswered: false,
+      held,
+      sent: [],
+      captured: [],
+    };
+    this.#detail(begun, () => ["", this.#masked(begun, title)]);
+    this.#print([]);
     return (this.#current = begun);
   }
 
   #resume(begun: Begun): void {
-    if (begun !== this.#current) this.#print(["", `${this.#titleOf(begun)} (continued)`]);
+    if (begun !== this.#current) this.#print(begun.held ? [] : ["", `${this.#masked(begun, begun.title)} (continued)`]);
     this.#current = begun;
   }
 
-  /** Returns a step's title. For a script's request the title is a URL, so credentials in it are masked. */
-  #titleOf({ step, title }: Begun): string {
-    return this.#planned.has(step.name) ? title : this.#style.masking.text(title);
+  /** Adds lines that are printed only as a part of the whole step. */
+  #detail(begun: Begun, render: () => readonly string[]): void {
+    this.#pending.push(() => {
+      if (begun.held === null) return render();
+      begun.held.push(...render());
+      return [];
+    });
+  }
+
+  /** Adds the line of a step that passes. Its checks and captures come later, and may still make it fail. */
+  #brief(begun: Begun, facts: () => string[]): void {
+    this.#pending.push(() => (begun.held ? [passedLine(this.#masked(begun, begun.step.name), facts())] : []));
+  }
+
+  #factsOf({ step, sent, captured }: Begun, exchange: Exchange): string[] {
+    const hasStatus = step.protocol === "http" || step.protocol === "sse";
+    return [
+      sent[0] ?? "",
+      sent.at(-1) === sent[0] ? "" : `redirected to ${sent.at(-1)}`,
+      hasStatus ? statusLine(exchange.status) : "",
+      `${(exchange.endMs - exchange.startMs).toFixed(1)} ms`,
+      captured.length === 0 ? "" : `captured ${captured.join(" and ")}`,
+    ];
+  }
+
+  /** Prints the whole of a step. Pending lines belong to the current step, so they follow its held ones. */
+  #reveal(begun: Begun): void {
+    const { held } = begun;
+    if (held === null) return;
+    if (begun !== this.#current) this.#print([]);
+    begun.held = null;
+    this.#pending.unshift(() => held);
+    this.#current = begun;
+  }
+
+  /** If one of the latest requests has failed itself, it explains the failure. */
+  #revealLatest(): void {
+    if (this.#latest.every(({ held }) => held !== null)) for (const begun of this.#latest) this.#reveal(begun);
+  }
+
+  /** Masks a text with a step's name. That of a script's request is a URL, which may have credentials. */
+  #masked({ step }: Begun, text: string): string {
+    return this.#planned.has(step.name) ? text : this.#style.masking.text(text);
   }
 
   /** Finds the step that sent a request, either as its first request or by following a redirect. */
@@ -226,7 +310,10 @@ export class Transcript implements Observer {
   #printRequest(begun: Begun, request: PreparedRequest): void {
     begun.request = request;
     this.#style.masking.learnRequest(request);
-    this.#print(requestLines(begun.step.protocol, request, this.#style).map((line) => `  > ${line}`));
+    const lines = requestLines(begun.step.protocol, request, this.#style);
+    begun.sent.push(lines[0]!);
+    this.#detail(begun, () => lines.map((line) => `  > ${line}`));
+    this.#print([]);
   }
 
   #responseLines({ step }: Begun, exchange: Exchange): string[] {
@@ -244,7 +331,7 @@ export class Transcript implements Observer {
   /** Prints the pending lines and then `lines`. Line feeds within a line are escaped, so a target cannot forge lines. */
   #print(lines: readonly string[]): void {
     const all = [...this.#pending.splice(0).flatMap((render) => render()), ...lines];
-    this.#write(all.map((line) => `${printable(line).trimEnd()}\n`).join(""));
+    if (all.length > 0) this.#write(all.map((line) => `${printable(line).trimEnd()}\n`).join(""));
   }
 }
 

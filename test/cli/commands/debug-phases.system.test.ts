@@ -40,6 +40,7 @@ describe("debug", { concurrency: true }, () => {
     const folder = dirname(scriptFile("", { "plan.yaml": plan, "secrets/word": "open-sesame" }));
     const { code, stdout, stderr } = await loadswarm(
       "debug",
+      "--verbose",
       join(folder, "plan.yaml"),
       "--secrets-dir",
       join(folder, "secrets"),
@@ -64,7 +65,7 @@ describe("debug", { concurrency: true }, () => {
         throw new Error("broken");
       }
       export function teardown() { http.get("${target.url}/teardown"); }`);
-    const { code, stdout, stderr } = await loadswarm("debug", file);
+    const { code, stdout, stderr } = await loadswarm("debug", file, "--verbose");
     assert.equal(code, 99, stdout + stderr);
     assert.deepEqual(target.seen.toSorted(), ["/fast", "/moved", "/setup", "/slow", "/teardown"]);
     assert.match(stdout, /302.*> GET \S*\/fast.*✓ check is fine\n {2}debug: ids 1,2\n.*broken.*test\.js:8.*Teardown/s);

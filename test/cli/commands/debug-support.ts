@@ -1,4 +1,4 @@
-// Runs `loadswarm debug` on a plan and checks the lines that it prints.
+// Runs `loadswarm debug --verbose` on a plan and checks the lines that it prints.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
@@ -16,7 +16,7 @@ export function debug(plan, ...flags) {
   const file = join(folder, "plan.json");
   const scenarios = Object.entries(plan.scenarios).map(([name, scenario]) => [name, { ...LOAD, ...scenario }]);
   writeFileSync(file, JSON.stringify({ name: "test", ...plan, scenarios: Object.fromEntries(scenarios) }));
-  return runCli(["debug", file, ...flags]);
+  return runCli(["debug", file, "--verbose", ...flags]);
 }
 
 export function assertLines(out, ...lines) {

@@ -153,7 +153,7 @@ describe("debug with HTTP", () => {
   });
 
   it("takes a URL, and cuts a long body unless it is asked for all of it", async () => {
-    const { code, stdout } = await loadswarm("debug", `${target.origin}/long`);
+    const { code, stdout } = await loadswarm("debug", `${target.origin}/long`, "--verbose");
     assertLines(stdout, `< ${"a".repeat(2000)}`, "< (cut short; --full-bodies shows all 5003 bytes)");
     assertLines((await runCli(["debug", `${target.origin}/long`, "--full-bodies"])).out, `< ${"a".repeat(5000)}END`);
     assert.deepEqual([code, received.length], [0, 2]);
@@ -175,7 +175,7 @@ describe("debug with HTTP", () => {
 
   it("says why a certificate was rejected, and what to do", async () => {
     await using secure = await listen(createHttpsServer({ key: KEY, cert: CERTIFICATE }), "https");
-    const { code, out } = await runCli(["debug", secure.origin]);
+    const { code, out } = await runCli(["debug", secure.origin, "--verbose"]);
     assertLines(out, "✗ error tls: DEPTH_ZERO_SELF_SIGNED_CERT: self-signed certificate", /NODE_EXTRA_CA_CERTS/);
     assert.equal(code, 99);
   });

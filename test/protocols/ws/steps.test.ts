@@ -219,7 +219,12 @@ describe("WebSocket steps", { concurrency: true }, () => {
   it("are made from a URL on the command line, with a payload of exactly the size asked for", async () => {
     using server = await startWebSocketServer();
     const flags = ["--payload-size", "300", "--ack", "reply", "--username", "u", "--password", "right"];
-    const { code, out, err } = await runCli(["debug", `${server.url}/login/{{ vu }}?id={{ vu }}`, ...flags]);
+    const { code, out, err } = await runCli([
+      "debug",
+      `${server.url}/login/{{ vu }}?id={{ vu }}`,
+      "--verbose",
+      ...flags,
+    ]);
     assert.equal(code, 0, out + err);
     assert.deepEqual([server.handshakes, server.messages().map(({ length }) => length)], [["/login/0?id=0"], [300]]);
     assert.match(out, /< 101 Switching Protocols/);

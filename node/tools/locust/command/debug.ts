@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { bodyLines, type Style } from "../../../cli/debug/body-lines.ts";
-import { messageLines } from "../../../cli/debug/exchange-lines.ts";
+import { messageLines, passedLine } from "../../../cli/debug/exchange-lines.ts";
 import { NO_MASKING, Secrets } from "../../../cli/debug/secrets.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
@@ -42,6 +42,7 @@ interface Values {
   readonly python?: string | null;
   readonly "show-secrets": boolean;
   readonly "full-bodies": boolean;
+  readonly verbose: boolean;
 }
 
 /** Resolves to the exit code. */
@@ -62,13 +63,17 @@ export async function debugLocust(plan: Plan, guard: GuardPolicy, values: Values
     timeoutMs: TIMEOUT_MS,
     onOutput: (line, _, end) => io.stderr.write(masking.text(line) + end),
   });
-  for (const entry of result.entries)
-    for (const line of linesOf(entry, { masking, hasFullBodies: values["full-bodies"] }))
+  for (const [i, entry] of result.entries.entries()) {
+    const next = result.entries[i + 1];
+    // An error without a name is a task's exception, which the response before it has likely caused.
+    const isWhole = values.verbose || !!entry.error || (!!next?.error && next.name === undefined);
+    for (const line of linesOf(entry, { masking, hasFullBodies: values["full-bodies"] }, isWhole))
       io.stdout.write(`${printable(line)}\n`);
+  }
   return result.entries.some(({ error }) => error) ? EXIT.thresholdsFailed : EXIT.pass;
 }
 
-function linesOf({ user, name, ms, request, response, error }: Entry, style: Style): string[] {
+function linesOf({ user, name, ms, request, response, error }: Entry, style: Style, isWhole: boolean): string[] {
   if (user !== undefined) return [`user ${user}`, ""];
   const { masking } = style;
   const shown = (message: Message | null | undefined, mark: string): string[] => {
@@ -83,8 +88,13 @@ function linesOf({ user, name, ms, request, response, error }: Entry, style: Sty
     masking.learnRequest({ method, origin: "", path, headers: request.headers, body, timeoutMs: 0, keepBody: false });
   }
   const exchange = [...shown(request, ">"), ...shown(response, "<")];
+  const took = typeof ms === "number" ? `${ms.toFixed(1)} ms` : "";
+  if (!isWhole) {
+    const facts = [request?.start, response?.start, took].map((text = "") => masking.text(text));
+    return [passedLine(masking.text(name ?? ""), facts)];
+  }
   return [
-    ...(name === undefined ? [] : [masking.text(name) + (typeof ms === "number" ? `: ${ms.toFixed(1)} ms` : "")]),
+    ...(name === undefined ? [] : [masking.text(name) + (took && `: ${took}`)]),
     ...exchange,
     ...(error ? [`  ✗ ${masking.text(String(error))}`] : []),
     "",

@@ -73,7 +73,7 @@ test("no summary, response of the API, stored run, log or transcript has a key",
     assert.equal(response.status, 200, route);
     outputs[`runs${route}`] = await response.text();
   }
-  outputs.debug = JSON.stringify(await loadswarm("debug", plan));
+  outputs.debug = JSON.stringify([await loadswarm("debug", plan), await loadswarm("debug", plan, "--verbose")]);
   assertHidden(outputs);
   assert.match(outputs.summary, /should have been '\*\*\*'/);
   assert.match(outputs.debug, /> x-s: \w{64}.*> x-amz-date: .*sent again with credentials/);

@@ -108,8 +108,11 @@ thresholds: { http_reqs: ["count>2"] }`;
     assert.equal(code, 0, stderr);
     assert.equal(target.received.length, 5);
     assert.equal(stdout.match(/GET http:.*\/fine/g)?.length, 5);
-    assert.match(stdout, /authorization/i);
-    assert.doesNotMatch(stdout, /kept-private/);
+    assert.equal(stdout.match(/^ {2}✓ GET \S+\/fine, .*200.*, [\d.]+ ms$/gm)?.length, 5, stdout);
+    assert.doesNotMatch(stdout, /authorization/i);
+    const whole = await ours(`debug one.py --target ${target.url} --verbose`, place);
+    assert.match(whole.stdout, /authorization/i);
+    assert.doesNotMatch(whole.stdout, /kept-private/);
   });
 
   it("of the example shop logs in once and searches in each task", async () => {
