@@ -6,8 +6,9 @@ import { ignoresHangups } from "./hangup.ts";
 
 interface Stream extends NodeJS.WritableStream {
   readonly isTTY?: boolean;
-  /** On a terminal, this is its height in lines. */
+  /** On a terminal, these are its height and its width. */
   readonly rows?: number;
+  readonly columns?: number;
   /** This is the file descriptor, which a stream in memory does not have. */
   readonly fd?: number;
 }

@@ -304,7 +304,7 @@ async function untilEnded(
 
 /**
  * Wraps `source` so that a summary's large tables, such as the steps, are refetched only occasionally. The progress
- * display does not use them. They are needed only to write a partial summary if the agents are lost.
+ * display shows only totals from them, and they go into a partial summary if the agents are lost.
  */
 function withOlderTables(source: RunSource): RunSource {
   let latest: Summary | null = null;

@@ -26,7 +26,7 @@ export interface Figure {
   readonly tone: "plain" | "warn" | "bad";
 }
 
-/** Returns the figures, grouped in rows that each fit one terminal line. Before the run starts, there are no rows. */
+/** Returns the figures, grouped in rows. Before the run starts, there are no rows. */
 export function liveFigures(summary: Summary, shortfall: string | null): Figure[][] {
   if (summary.state === "scheduled") return [];
   return [
@@ -62,9 +62,12 @@ function loadOf(summary: Summary): Figure[] {
   const point = latestOf(summary);
   if (point === undefined) return [];
   const isBehind = point.started + 1 < point.target * MIN_RATE_FRACTION;
-  const plan = point.target > 0 ? ` of ${trim(point.target)}/s` : "";
+  // The iterations of scenarios without a rate are counted too, and would look like an excess over the plan.
+  const hasOnlyRates = Object.values(summary.scenarios).every(({ executor }) => executor.endsWith("-arrival-rate"));
+  const plan = point.target > 0 && (hasOnlyRates || point.started <= point.target) ? ` of ${trim(point.target)}` : "";
   return [
-    { text: `${trim(point.started)}/s${plan}`, tone: isBehind ? "bad" : "plain" },
+    { text: `${trim(point.requests ?? 0)} ${nounOf(summary)}s/s`, tone: "plain" },
+    { text: `${trim(point.started)}${plan} iterations/s`, tone: isBehind ? "bad" : "plain" },
     // A second has no durations if no request has ended in it, or if a stalled agent has added them to the next one.
     ...(point.p95 === 0 ? [] : [{ text: `p95 ${duration(point.p95)}`, tone: "plain" } as const]),
     // Most executors only sample their busy VUs, and a sample can miss short iterations.

@@ -1,12 +1,11 @@
 // Shows a run's progress. A terminal gets one bar per scenario and live figures. Otherwise a line is printed every few
 // seconds.
 
-import { styleText } from "node:util";
 import type { MultiBar, SingleBar } from "cli-progress";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { clipped, widthOf } from "../../summary/columns.ts";
+import { clipped, MIN_WORD_COLUMNS, padded, widthOf } from "../../summary/columns.ts";
 import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
 import { waitingText } from "../../summary/queued.ts";
@@ -14,6 +13,7 @@ import { select } from "../../summary/selection.ts";
 import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { type Figure, liveFigures, liveName, periodFigure, periodStatus, shortfallText } from "./live-figures.ts";
+import { endpointLines, figureLines } from "./live-layout.ts";
 import { shortfallOf } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
@@ -29,6 +29,13 @@ const MAX_LOGGED_SCENARIOS = 5;
 
 /** The time and the live figures take this many rows below the bars. */
 const FIGURE_ROWS = 6;
+
+const BAR_COLUMNS = 20;
+/** A scenario's line needs this many columns besides its name and its details. */
+const FRAME_COLUMNS = BAR_COLUMNS + "    [] 100%  ".length;
+/** In a narrow terminal, a long name is shortened to leave this many columns for the details. */
+const DETAIL_COLUMNS = 32;
+const MIN_NAME_COLUMNS = 10;
 
 const CLEAR_BELOW = "\x1b[J";
 const WRAP = "\x1b[?7h";
@@ -57,7 +64,7 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
     format: "  {scenario}  [{bar}] {percentage}%  {detail}",
     barCompleteChar: "=",
     barIncompleteChar: "-",
-    barsize: 30,
+    barsize: BAR_COLUMNS,
     hideCursor: true,
     clearOnComplete: false,
     gracefulExit: false,
@@ -98,6 +105,8 @@ class BarProgress implements Progress {
   readonly #byScenario = new Map<string, SingleBar>();
   readonly #figures: SingleBar[] = [];
   readonly #hasColour: boolean;
+  /** The lines above the table of endpoints. Only they stay on the screen, because the summary has the final table. */
+  #lasting: readonly string[] = [];
 
   constructor(bars: MultiBar, stream: Io["stdout"], lines: LineProgress, hasColour: boolean) {
     this.#hasColour = hasColour;
@@ -110,14 +119,16 @@ class BarProgress implements Progress {
     const names = Object.keys(summary.scenarios);
     if (this.#byScenario.size === 0 && names.length + FIGURE_ROWS > (this.#stream.rows || Infinity))
       return this.#lines.update(summary);
-    const width = Math.max(...names.map((name) => printable(name).length));
-    // Put conditions such as "no quorum" first, because a narrow terminal cuts off the end of the line.
+    // The last column stays free, because some terminals wrap a line that fills it.
+    const columns = (this.#stream.columns || Infinity) - 1;
+    const longest = Math.max(...names.map((name) => widthOf(printable(name))));
+    const width = Math.min(longest, Math.max(MIN_NAME_COLUMNS, columns - FRAME_COLUMNS - DETAIL_COLUMNS));
     const doing = waitingText(summary) ?? (summary.phase && stateText(summary));
     const conditions = [...(doing === undefined ? [] : [doing]), ...conditionsOf(summary)];
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = {
-        scenario: printable(name).padEnd(width),
-        detail: printable([...conditions, detailOf(summary, name)].join(", ")),
+        scenario: padded(liveName(name, width), width),
+        detail: liveName(detailOf(summary, name), Math.max(MIN_WORD_COLUMNS, columns - width - FRAME_COLUMNS)),
       };
       const value = Math.floor(scenario.progress * 100);
       const look = hasEnd(summary) ? {} : { format: "  {scenario}  {detail}" };
@@ -126,28 +137,27 @@ class BarProgress implements Progress {
       else bar.update(value, payload);
     }
     const elapsed = `${duration(Math.floor(summary.durationSeconds) * 1000)} elapsed`;
-    const time: Figure = { text: [elapsed, ...remainingOf(summary)].join(", "), tone: "plain" };
+    const time = summary.state === "scheduled" ? [] : [elapsed, ...remainingOf(summary)];
     const period = periodFigure(summary);
     const rows = [
       period === null ? [] : [period],
-      summary.state === "scheduled" ? [] : [time],
+      [...conditions, ...time].map((text): Figure => ({ text, tone: "plain" })),
       ...liveFigures(summary, shortfallOf(summary)),
     ].filter((row) => row.length > 0);
-    for (let i = 0; i < Math.max(rows.length, this.#figures.length); i++) {
-      // Pass the format as a function, or cli-progress would treat braces in a name as placeholders.
-      const bar = (this.#figures[i] ??= this.#bars.create(
-        1,
-        0,
-        { text: "" },
-        { format: (_options, _params, { text }) => text },
-      ));
-      bar.update(0, { text: `  ${(rows[i] ?? []).map((figure) => this.#painted(figure)).join(", ")}` });
-    }
+    // The last row stays free too, because the cursor goes there when a line is removed.
+    const free = (this.#stream.rows || Infinity) - names.length - 1;
+    this.#lasting = figureLines(rows, { columns, rows: free }, this.#hasColour);
+    this.#draw([...this.#lasting, ...endpointLines(summary, { columns, rows: free - this.#lasting.length })]);
   }
 
-  #painted({ text, tone }: Figure): string {
-    if (!this.#hasColour || tone === "plain") return printable(text);
-    return styleText(tone === "bad" ? "red" : "yellow", printable(text), { validateStream: false });
+  #draw(lines: readonly string[]): void {
+    for (const [i, text] of lines.entries()) {
+      // Pass the format as a function, or cli-progress would treat braces in a name as placeholders.
+      this.#figures[i] ??= this.#bars.create(1, 0, { text }, { format: (_options, _params, { text }) => text });
+      this.#figures[i].update(0, { text });
+    }
+    const surplus = this.#figures.splice(lines.length);
+    for (const bar of surplus.reverse()) this.#bars.remove(bar);
   }
 
   untilNextMs(): number {
@@ -165,6 +175,7 @@ class BarProgress implements Progress {
   }
 
   stop(): void {
+    this.#draw(this.#lasting);
     this.#bars.stop();
   }
 }
@@ -280,6 +291,5 @@ function hasEnd({ plannedSeconds }: Summary): boolean {
 function detailOf(summary: Summary, name: string): string {
   const { target, iterations, waitsFor } = summary.scenarios[name]!;
   if (waitsFor !== undefined && summary.state === "running") return `waiting for ${waitsFor.join(" and ")}`;
-  const rate = target > 0 ? `${trim(target)}/s, ` : "";
-  return `${rate}${counted(iterations.started, "iteration")}`;
+  return counted(iterations.started, "iteration") + (target > 0 ? `, at ${trim(target)}/s` : "");
 }

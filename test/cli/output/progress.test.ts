@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { liveFigures } from "../../../node/cli/output/live-figures.ts";
 import { startProgress, withShortfallNotes } from "../../../node/cli/output/progress.ts";
+import { widthOf } from "../../../node/summary/columns.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { HOSTILE, SHOWN } from "../../support/controls.ts";
 import { forSeeds } from "../../support/random.ts";
@@ -35,13 +36,17 @@ function seen(text: string): string[] {
   return Array.from(lines, (line = "") => line.trimEnd());
 }
 
-async function terminal(rows: number) {
+async function terminal(rows: number, columns = COLUMNS) {
   const io = new FakeIo({ NO_COLOR: "1" });
-  const stream = Object.assign(io.stdout, { isTTY: true, columns: COLUMNS, rows });
+  const stream = Object.assign(io.stdout, { isTTY: true, columns, rows });
   return { io, progress: await startProgress(stream, io) };
 }
 
-const summary = fullSummary({ state: "running", plannedSeconds: 150, current: fullSummary().series.at(-2) });
+const summary = fullSummary({
+  state: "running",
+  plannedSeconds: 150,
+  current: { ...fullSummary().series.at(-2), requests: 4 },
+});
 const [scenario] = Object.values(summary.scenarios);
 const three = { ...summary, scenarios: { first: scenario!, second: scenario!, third: scenario! } };
 
@@ -64,7 +69,7 @@ it("a message longer than a line is shown in full above the bars", async () => {
   );
   assert.deepEqual(
     lines.slice(3).map((line) => line.trim().split(" ")[0]),
-    ["first", "second", "third", "2m30s", "2/s", "0.013%", "1"],
+    ["first", "second", "third", "2m30s", "4", "0.013%", "1", ""],
   );
 });
 
@@ -91,7 +96,7 @@ it("bars and lines show a missing quorum and the factor in force as soon as they
     const { io, progress } = await terminal(24);
     for (const display of [progress, lines]) display.update({ ...three, changes, ...change });
     progress.stop();
-    assert.equal(condition(seen(io.stdout.text)[0]!), shown);
+    assert.equal(condition(seen(io.stdout.text).join("\n")), shown);
   }
   assert.deepEqual(
     plain.stdout.text.match(/^running .*/gm).map(condition),
@@ -101,7 +106,7 @@ it("bars and lines show a missing quorum and the factor in force as soon as they
 
 it("bars, lines and notes show names as text", async () => {
   for (const rows of [24, 0]) {
-    const { io, progress } = await terminal(rows);
+    const { io, progress } = await terminal(rows, 300);
     progress.update({ ...summary, scenarios: { [HOSTILE]: scenario! } });
     progress.note(HOSTILE);
     progress.stop();
@@ -132,9 +137,9 @@ it("the live view shows trouble, in colour only on a terminal without NO_COLOR",
     progress.update(troubled);
     progress.stop();
     const text = io.stdout.text;
-    assert.equal(text.includes("\x1b[31m31/s of 50/s"), isTTY && env.NO_COLOR === undefined);
+    assert.equal(text.includes("\x1b[31m31 of 50 iterations/s"), isTTY && env.NO_COLOR === undefined);
     for (const figure of [
-      "31/s of 50/s",
+      "31 of 50 iterations/s",
       "p95 12ms, 7 VUs",
       "3 agents (1 lost)",
       "100.00% of requests failed",
@@ -274,7 +279,7 @@ it("no line of a log has over 160 characters, and every problem is named with it
     if (hasOutage) live.timeline.push({ ...NO_ANSWER, atSeconds: 1, ongoing: true, names: [name()] });
     runs.push([live, [cause, ...(hasOutage ? ["has not answered", "for 4s, starting at 1s"] : [])]]);
   });
-  const always = ["warming up, ", "1234 renewals failed", "0/s of 100/s", "(120 lost)", "below the plan: "];
+  const always = ["warming up, ", "1234 renewals failed", "0 of 100 iterations/s", "(120 lost)", "below the plan: "];
   always.push("100.00% of requests failed, most often status 503", "1 of 1 thresholds crossed", "p(99.9)<100 is 7");
   for (const [live, wanted] of runs) {
     const io = new FakeIo();
@@ -317,4 +322,59 @@ it("the share of failed requests stands beside their own cause, summed over the 
     ),
     "33.33% of requests failed, most often refused: ECONNREFUSED (a and 1 more)",
   );
+});
+
+const busy = (count: number) =>
+  Object.fromEntries(
+    Array.from({ length: count }, (_, i) => [
+      `GET /${"long/".repeat(i % 2 === 0 ? 0 : 30)}page-${i}`,
+      { ...summary.steps.movie, requests: 100 + i, failed: 0 },
+    ]),
+  );
+
+it("a terminal shows the rates with their units and the busiest endpoints, and a log gets no table", async () => {
+  const live = running([100, 100], {}, { steps: busy(9) }, { requests: 300 });
+  const { io, progress } = await terminal(24);
+  const plain = new FakeIo();
+  (await startProgress(plain.stdout, plain)).update(live);
+  progress.update(live);
+  progress.note("drawn");
+  const screen = seen(io.stdout.text).join("\n");
+  progress.stop();
+  for (const text of [screen, plain.stdout.text]) assert.match(text, /300 requests\/s, 100 of 100 iterations\/s/);
+  assert.deepEqual(screen.match(/page-\d/g), ["page-8", "page-7", "page-6", "page-5", "page-4"]);
+  assert.match(screen, /page-8 +108 /);
+  assert.doesNotMatch(plain.stdout.text, /page-/);
+  assert.doesNotMatch(seen(io.stdout.text).join("\n"), /page-/, "the summary has the final table");
+});
+
+it("the iterations of users are not shown as an excess over the planned rate", () => {
+  const scenarios = { rate: scenario, users: { ...scenario, executor: "constant-vus" } };
+  assert.equal(liveFigures(running([130, 130], {}, { scenarios }), null)[0][1].text, "130 iterations/s");
+});
+
+it("the live view fits 80 columns and any height, and gives up the endpoints before any problem", async () => {
+  const live = running(
+    [0, 0, 0],
+    { late: 300 },
+    {
+      ...periods({ kind: "overloaded", ongoing: true }),
+      plannedSeconds: 600,
+      scenarios: { ["界".repeat(60)]: { ...scenario, target: 1234.56 }, b: scenario },
+      steps: busy(30),
+      requests: { ...summary.requests, total: 40, failed: 40 },
+      failures: [{ name: "n".repeat(90), status: 503, kind: "status", reason: "why ".repeat(40), count: 40 }],
+      thresholds: [{ metric: `m{name:${"n".repeat(90)}}`, expression: "p(99)<100", ok: false, value: 7 }],
+    },
+  );
+  for (let rows = 8; rows <= 24; rows++) {
+    const { io, progress } = await terminal(rows);
+    progress.update(live);
+    progress.note("drawn");
+    const [, ...lines] = seen(io.stdout.text);
+    const written = io.stdout.text.split(/\n|\x1b\[\??\d*[A-Za-z]/);
+    progress.stop();
+    assert.ok(lines.length <= rows && written.every((line) => widthOf(line) < COLUMNS), lines.join("\n"));
+    assert.match(lines.join("\n"), /iterations\/s.*below the plan.*requests failed.*thresholds crossed/s);
+  }
 });
