@@ -8,6 +8,7 @@ import { duration } from "../format.ts";
 import { baseName } from "../metrics.ts";
 import { queriedAt, queryNamesIn } from "../queried.ts";
 import { measuredPoints } from "../warm-up.ts";
+import { possibleClues } from "./clues.ts";
 import { changeOf } from "./comparison.ts";
 import { noiseOf } from "./noise.ts";
 import { FALSE_ALARMS, type Figure } from "./run-figures.ts";
@@ -76,7 +77,8 @@ function withMeans(series: readonly Digest[]): Digest[] {
  * a counter that merely fell with the requests.
  */
 export function movedSeries(earlier: readonly Loaded[], run: Loaded, loadFactor = 1): MovedSeries[] {
-  const found = (run.observed?.sources ?? []).flatMap(({ url, series }, at) => {
+  const found = (run.observed?.sources ?? []).flatMap((own, at) => {
+    const { url } = own;
     const known = earlier.flatMap(({ observed: { sources = [] } = {}, requestsPerSecond = NaN }) => {
       // A target may have a new address in every run, so the order of the flags decides if no URL is the same.
       const source = sources.find((one) => one.url === url) ?? sources[at];
@@ -86,7 +88,7 @@ export function movedSeries(earlier: readonly Loaded[], run: Loaded, loadFactor 
     });
     const requests = { before: mean(known.map((one) => one.requestsPerSecond)), after: run.requestsPerSecond ?? NaN };
     const hasRequests = requests.before > 0 && requests.after > 0;
-    return withMeans(series).flatMap((now) => {
+    return withMeans(possibleClues(own)).flatMap((now) => {
       // A counter, such as that of an error, often appears only with its first event.
       const absent = now.isRate ? [{ name: now.name, mean: 0, standardError: 0 }] : [];
       const named = known.flatMap(({ byName, isWhole }): Digest[] => byName.get(now.name) ?? (isWhole ? absent : []));

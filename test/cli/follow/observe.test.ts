@@ -161,3 +161,24 @@ test("a scrape has the token, and trusts what the test trusts", async (t) => {
   assert.deepEqual(seen, ["Bearer s3cret", "Bearer s3cret"]);
   assert.equal(await scrapedWith(undefined), false);
 });
+
+test("the scrapes themselves and a runtime's usual garbage collection are no clues", async () => {
+  const page = (factor: number, pauseS: number, waiting: number) => (t: number) =>
+    [
+      `go_gc_duration_seconds{quantile="0.75"} ${pauseS}`,
+      `go_gc_duration_seconds_sum ${factor * pauseS * t}\ngo_gc_duration_seconds_count ${factor * t}`,
+      `go_memstats_heap_idle_bytes ${factor * 1e6}\npython_gc_collections_total{generation="0"} ${factor * t}`,
+      `promhttp_metric_handler_requests_total{code="200"} ${t / factor}\npg_exporter_last_scrape_duration_seconds ${factor}`,
+      `http_requests_total{handler="/metrics"} ${t / factor}\npool_waiting ${waiting}`,
+    ].join("\n");
+  const of = async (...figures: Parameters<typeof page>) => {
+    const run = await observed(page(...figures));
+    run.observed.sources[0].url = "http://app/metrics";
+    return run;
+  };
+  const before = await of(1, 0.0001, 0);
+  const clues = async (...figures: Parameters<typeof page>) => movedTexts(movedSeries([before], await of(...figures)));
+  assert.deepEqual(await clues(4, 0.0009, 0), []);
+  assert.deepEqual(await clues(4, 0.0009, 12), ["pool_waiting went from 0 to 12"]);
+  assert.ok((await clues(4, 0.05, 0)).includes("go_gc_duration_seconds went from 100µs to 50ms on average"));
+});
