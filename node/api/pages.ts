@@ -10,6 +10,7 @@ import { html, type Markup } from "../summary/markup.ts";
 import { waitingText } from "../summary/queued.ts";
 import { bad, table } from "../summary/rendering/page-parts.ts";
 import { summaryPage } from "../summary/rendering/page.ts";
+import { select } from "../summary/selection.ts";
 import { assets } from "./console/assets.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
@@ -106,16 +107,14 @@ function overview(agent: Agent): Markup[] {
       startsAt ?? "-",
     ]);
   // Unreachable members come first, so that a long table cannot cut them off.
-  const memberRows = members
-    .toSorted((a, b) => Number(b.state === "unreachable") - Number(a.state === "unreachable"))
-    .slice(0, MAX_ROWS)
-    .map(({ name, zone, state, share }) => [
-      name,
-      zone || "-",
-      state === "unreachable" ? bad(state) : state,
-      percent(share),
-    ]);
-  const hidden = members.length - memberRows.length;
+  const sorted = members.toSorted((a, b) => Number(b.state === "unreachable") - Number(a.state === "unreachable"));
+  const { shown, leftOut } = select(sorted, MAX_ROWS);
+  const memberRows = shown.map(({ name, zone, state, share }) => [
+    name,
+    zone || "-",
+    state === "unreachable" ? bad(state) : state,
+    percent(share),
+  ]);
   return [
     html`<h1>loadswarm</h1><p class="faint">a swarm of ${members.length}, as ${self} sees it</p>`,
     ...troublesOf(agent).map((text) => html`<p class="bad">${text}</p>`),
@@ -124,6 +123,6 @@ function overview(agent: Agent): Markup[] {
       : []),
     ...table("Runs", ["run", "plan", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),
-    ...(hidden > 0 ? [html`<p class="faint">and ${hidden} more</p>`] : []),
+    ...(leftOut > 0 ? [html`<p class="faint">and ${leftOut} more</p>`] : []),
   ];
 }

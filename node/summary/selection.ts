@@ -11,13 +11,20 @@ export interface Selection<T> {
 /**
  * Keeps `limit` entries, in their given order. Each function in `scores` ranks the entries, ignoring those that score
  * 0, and the rankings take turns to pick their best entry. Any remaining places go to the first entries.
+ * A single entry beyond the limit is kept too, because the line that counts it would take as much room.
  */
 export function select<T>(all: readonly T[], limit: number, ...scores: ((entry: T) => number)[]): Selection<T> {
-  if (all.length <= limit) return { shown: all, leftOut: 0 };
+  if (all.length <= limit + 1) return { shown: all, leftOut: 0 };
   const rankings = scores.map((score) => all.filter((each) => score(each) > 0).sort((a, b) => score(b) - score(a)));
   const turns = Array.from({ length: limit }, (_, rank) => rankings.flatMap((each) => each.slice(rank, rank + 1)));
   const chosen = new Set([...new Set([...turns.flat(), ...all.slice(0, limit)])].slice(0, limit));
   return { shown: all.filter((each) => chosen.has(each)), leftOut: all.length - limit };
+}
+
+/** Returns the first lines, and one that counts the others. `noun` is in the singular. */
+export function firstLines(all: readonly string[], limit: number, noun: string): string[] {
+  const { shown, leftOut } = select(all, limit);
+  return leftOut === 0 ? [...shown] : [...shown, `and ${leftOut} more ${noun}s`];
 }
 
 /** Puts the thresholds that fail the run first, and then those that only warn. */
@@ -77,5 +84,5 @@ export function selectCaptures({ failedCaptures = {} }: Summary, limit: number):
 
 /** Says how many entries were left out and how to see them. `noun` is in the singular. */
 export function leftOutText(count: number, noun: string): string {
-  return `… and ${count} more ${noun}${count === 1 ? "" : "s"}; --all-steps lists everything`;
+  return `… and ${count} more ${noun}s; --all-steps lists everything`;
 }

@@ -72,3 +72,25 @@ it("an agent's machine and network are blamed only if the target has not answere
   const slow = { ...agent, problem: { kind: "slow", statistic: "med", own: 90, others: 4 } } as const;
   assert.match(agentAdvice(slow, { ...PLAN, failures: [own] }), /machine and network/);
 });
+
+it("a hint does not doubt what the run has shown to be right", () => {
+  const hint = (failed: number, kind: string, reason = "", target = "http://shop", protocol = "http"): string => {
+    const steps = { pay: { ...PLAN.steps["movie"]!, requests: 10, failed, protocol } };
+    const failure = { name: "pay", kind, status: kind === "status" ? 401 : 0, reason };
+    return hintFor(failure, { ...PLAN, setup, steps, targets: [target] } as Summary) ?? "";
+  };
+  for (const [kind, reason, doubt] of [
+    ["refused", "ECONNREFUSED", /Check the port/],
+    ["dns", "ENOTFOUND", /spelling/],
+    ["reset", "ECONNRESET", /https:/],
+    ["reset", REASON.closedNew, /https:/],
+  ] as const) {
+    assert.match(hint(10, kind, reason), doubt);
+    assert.doesNotMatch(hint(3, kind, reason), doubt);
+  }
+  assert.doesNotMatch(hint(10, "reset", "", "https://shop"), /https:/);
+  assert.doesNotMatch(hint(10, "reset", "", "mqtt://shop", "mqtt"), /http/);
+  // A token that was never accepted has not expired.
+  assert.doesNotMatch(hint(10, "status"), /--renew-every/);
+  assert.match(hint(3, "status"), /--renew-every/);
+});

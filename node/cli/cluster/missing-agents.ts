@@ -2,6 +2,7 @@
 
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { whyNotReady } from "../../client/kubernetes/pods.ts";
+import { firstLines } from "../../summary/selection.ts";
 import { isDown, isSelected, readNodes, taintAgainst } from "./nodes.ts";
 import { type KubeObject, nameOf } from "./objects.ts";
 import { type Observed, problemOfPod } from "./pod-problems.ts";
@@ -32,13 +33,9 @@ export async function missingAgents(
   }
   const lines = Array.from(
     Map.groupBy([...reasons.keys()].sort(), (name) => reasons.get(name)),
-    ([reason, names]) => `${firstOf(names, MAX_NAMES).join(", ")}: ${reason}`,
+    ([reason, names]) => `${firstLines(names, MAX_NAMES, "node").join(", ")}: ${reason}`,
   );
-  return firstOf(lines, MAX_REASONS);
-}
-
-function firstOf(texts: readonly string[], max: number): string[] {
-  return texts.length > max ? [...texts.slice(0, max), `and ${texts.length - max} more`] : [...texts];
+  return firstLines(lines, MAX_REASONS, "reason");
 }
 
 /** Returns the pod's node. Until a DaemonSet's pod is scheduled, the node's name is only in its node affinity. */

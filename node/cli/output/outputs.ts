@@ -103,6 +103,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
         : RENDERERS[format](summary, listsAll),
   }));
   const mode = options["summary-mode"] ?? "compact";
+  const form = mode === "full" ? mode : "compact";
   let isPrinted = false;
   const printText = (isWhole = options.hasText !== false): void => {
     if ((options.hasText === false && !options.endsWithVerdict) || mode === "disabled") return;
@@ -112,7 +113,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
       listsAll,
       failuresCommand,
       trendCells: options.trendCells,
-      mode: mode === "full" ? mode : "compact",
+      mode: form,
     });
     const shown = isWhole ? lines : lines.slice(0, lines.indexOf("\n") + 1);
     isPrinted = true;
@@ -122,7 +123,12 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     if (options.hasText === false && mode !== "disabled") {
       // Add the tables of zones and traces, which other tools' summaries lack. Use stderr if stdout may be parsed.
       const stream = options.endsWithVerdict ? text : io.stderr;
-      const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll, failuresCommand });
+      const table = supplementText(summary, {
+        colour: wantsColour(stream, io.env),
+        listsAll,
+        failuresCommand,
+        mode: form,
+      });
       if (table !== "") unguarded(stream).write(`\n${table}`);
     }
     // If no text summary shows the reasons for the exit code, print them to stderr.

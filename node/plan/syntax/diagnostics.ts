@@ -41,7 +41,8 @@ export function toDiagnostics<P extends Problem>(
   locate: (problem: P) => Position,
   kind: "errors" | "warnings" = "errors",
 ): PlanDiagnostic[] {
-  const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem): PlanDiagnostic => {
+  const listed = problems.length > LIMITS.diagnostics + 1 ? problems.slice(0, LIMITS.diagnostics) : problems;
+  const diagnostics = listed.map((problem): PlanDiagnostic => {
     const { line, column } = locate(problem);
     const { topic } = problem;
     const path = problem.path.map((key) => (typeof key === "string" ? maskSelector(key) : key));

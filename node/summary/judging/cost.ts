@@ -80,9 +80,9 @@ export function costTexts(summary: Summary): string[] {
   // The cost of waiting for a silent target says nothing about the agents that the test needs.
   if (isHeldUpByTarget(summary)) return [cost];
   // Agents that were the limit had no room, even if other work on their machines kept their own use low. Nor
-  // had agents whose own delays are in the results.
+  // had agents whose own delays are in the results, or that had to wait for a core.
   const wasShort = generator.verdict === "bottleneck" || (generator.readDelay ?? generator.pauses) !== undefined;
-  if (needed <= agents && wasShort) return [cost];
+  if (needed <= agents && (wasShort || summary.agents.shortOfCpu?.length)) return [cost];
   if (needed <= agents) return [cost, `there was CPU for ${room} times this load`];
   const size = `${plannedCores > 0 ? "about" : "at least"} ${counted(Math.ceil(needed), "agent")} of this size`;
   return [cost, `the test needs ${size}${Math.ceil(needed) > maxUsefulAgents(summary) ? ", and a higher maxVUs" : ""}`];

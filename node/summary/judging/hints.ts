@@ -8,7 +8,7 @@ import { commonHintFor, WRONG_ANSWERS } from "./common-hints.ts";
 import { isHeldUpByTarget } from "./happened.ts";
 import { type TestKind, testKindOf } from "./test-kind.ts";
 
-type Cause = Pick<Failure, "kind" | "status" | "reason" | "common">;
+type Cause = Pick<Failure, "kind" | "status" | "reason" | "common"> & { readonly name?: string };
 
 /** A text for every kind of test, or one for each kind that it applies to. */
 type Hint = string | Readonly<Partial<Record<TestKind, string>>>;
@@ -126,12 +126,6 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
       "capture that fills it in.",
   ],
   [/./, REASON.plainToTls, "The port speaks TLS. Use https:// instead of http://."],
-  [
-    /^reset$/,
-    REASON.closedNew,
-    "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
-      "it may have reached its limit of connections.",
-  ],
   [/^refused$/, /^CONNACK (?:[45]|13[45])\b/, BROKER_CREDENTIALS],
   [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
   [
@@ -199,10 +193,6 @@ const BY_KIND: Readonly<Record<string, Hint>> = {
       program: "Check its logs, lower the load, or raise the test's timeout.",
     },
   ),
-  reset: byKind(
-    "The target closed the connection. It may be overloaded or restarting, or the port may speak TLS and need https://.",
-    { plan: `${CLOSES_SILENTLY} \`http: { close: close }\`.`, script: `${CLOSES_SILENTLY} \`noConnectionReuse\`.` },
-  ),
   capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
   unknown:
     "The cause is not known, because agents of an earlier release ran these requests or forwarded their results.",
@@ -213,6 +203,40 @@ const BY_KIND: Readonly<Record<string, Hint>> = {
   repeated: "As k6 does, the script sent the request again. Check the target's keep-alive timeout, and for restarts.",
   missing_capture: "The response gave no value to capture. Look at the whole response with `loadswarm failures`.",
 };
+
+/** These replace the usual hint if other requests of the step have passed, which shows that its address is right. */
+const BY_KIND_AFTER_PASSES: Readonly<Record<string, Hint>> = {
+  refused: "The target accepted connections at other times, so it may have crashed or restarted. Check its logs.",
+  dns: "The host name resolved at other times. Check whether the agents' name server is overloaded.",
+};
+
+/** What the run shows about the step that failed. */
+interface Evidence {
+  /** This is undefined if the summary lacks the step. */
+  readonly hasPassed: boolean | undefined;
+  readonly isHttp: boolean;
+  readonly mayNeedTls: boolean;
+}
+
+function evidenceOf({ name = "" }: Cause, summary: Summary | undefined): Evidence {
+  const step = summary && Object.hasOwn(summary.steps, name) ? summary.steps[name] : undefined;
+  const hasPassed = step && step.requests > step.failed;
+  const isHttp = (step?.protocol ?? "http") === "http";
+  const hasPlainTarget = !summary?.targets?.length || summary.targets.some((url) => url.startsWith("http:"));
+  return { hasPassed, isHttp, mayNeedTls: isHttp && hasPlainTarget && !hasPassed };
+}
+
+function resetHint(reason: string, { isHttp, mayNeedTls }: Evidence): Hint {
+  const ofTls = mayNeedTls ? " If the port speaks TLS, use https:// instead of http://." : "";
+  if (reason.includes(REASON.closedNew))
+    return `The target closes new connections at once. It may have reached its limit of connections.${ofTls}`;
+  const diagnosis = `The target closed the connection. It may be overloaded or restarting.${ofTls}`;
+  if (!isHttp) return diagnosis;
+  return byKind(diagnosis, {
+    plan: `${CLOSES_SILENTLY} \`http: { close: close }\`.`,
+    script: `${CLOSES_SILENTLY} \`noConnectionReuse\`.`,
+  });
+}
 
 const NOT_ALLOWED = "not sent, because the agents may not load this address; if they should, give them --allow-target";
 const CLOSED_IDLE =
@@ -273,10 +297,15 @@ const redirectHint = (status: number): string =>
   "The target redirects, as it does to a login. To follow it, give the step `redirects: 5`. " +
   `If that is the right answer, give it \`expect: { status: ${status} }\`. For a URL, add --expect-status ${status}.`;
 
-function statusHint(status: number, test: TestKind, summary: Summary | undefined): string | null {
+function statusHint(
+  status: number,
+  test: TestKind,
+  summary: Summary | undefined,
+  { hasPassed }: Evidence,
+): string | null {
   if (status === 401 && summary?.renewals !== undefined) return DESPITE_RENEWAL;
-  // A program has no setup that the agents could run again.
-  if (status === 401 && summary?.setup !== undefined && test !== "program")
+  // A program has no setup that the agents could run again, and a token that was never accepted has not expired.
+  if (status === 401 && summary?.setup !== undefined && test !== "program" && hasPassed !== false)
     return `${CREDENTIALS} If the token of the setup expires, renew it with --renew-every.`;
   if (status > 300 && status < 400 && status !== 304 && test === "plan") return redirectHint(status);
   return textFor(BY_STATUS[status], test);
@@ -304,8 +333,11 @@ export function hintFor(
   // A connection that timed out says less about the cause than the agent or the instance that it always happened to.
   const specific = kind === "timeout" ? (ofCommon ?? ofReason) : (ofReason ?? ofCommon);
   if (specific !== null) return specific;
-  if (kind === "status") return statusHint(status, test, summary);
-  if (Object.hasOwn(BY_KIND, kind)) return textFor(BY_KIND[kind], test);
+  const evidence = evidenceOf(failure, summary);
+  if (kind === "status") return statusHint(status, test, summary, evidence);
+  if (kind === "reset") return textFor(resetHint(reason, evidence), test);
+  const usual = evidence.hasPassed ? { ...BY_KIND, ...BY_KIND_AFTER_PASSES } : BY_KIND;
+  if (Object.hasOwn(usual, kind)) return textFor(usual[kind], test);
   const advice = adviceFor(kind, test);
   return advice === null ? null : sentence(advice);
 }

@@ -11,6 +11,7 @@ import { followsK6 } from "../k6-conventions.ts";
 import { nounOf } from "../metrics.ts";
 import { shortageAdvice, takerText } from "../other-runs.ts";
 import { briefName, periodsOf } from "../periods.ts";
+import { firstLines } from "../selection.ts";
 import { attemptsOf, errorCount, hasThresholdOn, scenarioOf, selectorsOn } from "./counts.ts";
 import { causesOf, isHeldUpByTarget, missedIn, unexplainedText } from "./happened.ts";
 import { starvation } from "./own-delay.ts";
@@ -323,8 +324,8 @@ export function lostVuSpans({ series, durationSeconds }: Summary): string[] {
     if (last === undefined || t - last.toS > widthS / 2) spans.push({ fromS: t, toS: t + widthS, max: lostVUs });
     else Object.assign(last, { toS: t + widthS, max: Math.max(last.max, lostVUs) });
   }
-  const texts = spans.slice(0, MAX_SPANS).map(({ fromS, toS, max }) => {
+  const texts = spans.map(({ fromS, toS, max }) => {
     return `up to ${trim(max)} from ${duration(fromS * 1000)} to ${duration(Math.min(toS, durationSeconds) * 1000)}`;
   });
-  return spans.length > MAX_SPANS ? [...texts, `and ${spans.length - MAX_SPANS} more periods`] : texts;
+  return firstLines(texts, MAX_SPANS, "period");
 }

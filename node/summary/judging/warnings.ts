@@ -56,8 +56,18 @@ export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[numb
   return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
 }
 
+/** Returns true if a change ends a pause at the load from before it. */
+export function isResume(changes: NonNullable<Summary["changes"]>, at: number): boolean {
+  const earlier = changes.slice(0, at);
+  const { factor = 1, vus } = earlier.findLast((change) => change.factor > 0) ?? {};
+  const now = changes[at]!;
+  return earlier.at(-1)?.factor === 0 && now.vus === vus && (vus !== undefined || now.factor === factor);
+}
+
 export function loadChanges({ changes = [] }: Summary): string[] {
-  const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
+  const all = changes.map(
+    (change, i) => `${isResume(changes, i) ? "resumed" : changeText(change)} at ${duration(change.atSeconds * 1000)}`,
+  );
   return all.length === 0 ? [] : [`${all.join(", ")}; the results are for the changed load, and not for the plan's`];
 }
 

@@ -5,7 +5,7 @@ import type { Period, Summary } from "../../core/summary-type.ts";
 import type { Colour } from "../chart.ts";
 import { duration } from "../format.ts";
 import { periodBrief, periodLabel, periodsOf, periodText } from "../periods.ts";
-import type { Selection } from "../selection.ts";
+import { select, type Selection } from "../selection.ts";
 
 export const HAPPENED_TITLE = "What happened";
 
@@ -29,7 +29,7 @@ export interface Happening {
  */
 export function selectHappenings(summary: Summary, headline: string, limit = Infinity): Selection<Happening> {
   const all = periodsOf(summary);
-  const chosen = new Set(mostSeriousFirst(all).slice(0, limit));
+  const chosen = new Set(select(mostSeriousFirst(all), limit).shown);
   const shown = all
     .filter((period) => chosen.has(period))
     .map((period) => {

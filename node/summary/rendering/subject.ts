@@ -1,9 +1,10 @@
-// Says what a run tested: its targets, its load, its time and its cost. Every report has these facts.
+// Says what a run tested: its targets, its load, its time and its cost.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { counted, duration, firstNames, trim } from "../format.ts";
 import { costTexts } from "../judging/cost.ts";
 import { phasesOf, phaseText } from "../metrics.ts";
+import { firstLines } from "../selection.ts";
 import { hasEnded, hasSequence } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 
@@ -25,14 +26,14 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
         : "not started yet"
       : `${duration(durationSeconds * 1000)} from ${start}`;
   const all: [string, string[]][] = [
-    [targets.length > 1 ? "targets" : "target", firstOf(targets, "target")],
-    ["load", firstOf(loads, "scenario")],
+    [targets.length > 1 ? "targets" : "target", firstLines(targets, MAX_NAMED - 1, "target")],
+    ["load", firstLines(loads, MAX_NAMED - 1, "scenario")],
     ["time", [time]],
     ["warm-up", warmUpTexts(summary)],
     ["renewed", renewalTexts(summary)],
     ["clients", packagesTexts(summary)],
     ["run by", summary.owner === undefined ? [] : [summary.owner]],
-    ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
+    ["changes", firstLines((summary.actions ?? []).map(actionText).reverse(), MAX_NAMED - 1, "change")],
     ["cost", hasEnded(summary) ? costTexts(summary) : []],
     ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
   ];
@@ -62,11 +63,6 @@ export function factsOf(summary: Summary): ReturnType<typeof subjectOf> {
 
 export function actionText({ kind, by, atSeconds }: NonNullable<Summary["actions"]>[number]): string {
   return `${kind} after ${duration(Math.round(atSeconds) * 1000)} by ${by}`;
-}
-
-function firstOf(all: readonly string[], noun: string): string[] {
-  if (all.length <= MAX_NAMED) return [...all];
-  return [...all.slice(0, MAX_NAMED - 1), `and ${counted(all.length - MAX_NAMED + 1, `more ${noun}`)}`];
 }
 
 /** Says that a stop has reached only a part of a swarm. */

@@ -110,11 +110,11 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what another tool's summary lacks: who changed the run, its cost, link, timeline, instances, agents, zones, and what its failures share. */
+/** Returns what another tool's summary lacks: who changed the run, its link, timeline, instances, agents, zones, and what its failures share. */
 export function supplementText(untrusted: Summary, options: TextOptions): string {
-  const { colour = false, listsAll = false, failuresCommand } = options;
+  const { colour = false, listsAll = false, failuresCommand, mode } = options;
   const style = { ...styleOf(colour, listsAll, false), failuresCommand };
-  const facts = subjectOf(untrusted).filter(([label]) =>
+  const facts = subjectIn(untrusted, mode).filter(([label]) =>
     ["warm-up", "renewed", "clients", "changes", "cost"].includes(label),
   );
   const ofDivision = warningsOf(untrusted).filter(
@@ -194,7 +194,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
   const isExplained =
     failures.length > 0 && rest.errors.every(({ kind }) => adviceFor(kind, testKindOf(summary)) === null);
   return [
-    [...subject([...run, ...subjectOf(summary)], style), ...grafanaLines(untrusted, style)],
+    [...subject([...run, ...subjectIn(summary, "compact")], style), ...grafanaLines(untrusted, style)],
     compactThresholds(summary, style),
     compactResults(summary, style),
     stepLines(summary, style),
@@ -208,6 +208,11 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     isExplained ? [] : errors(rest, style),
     captureLines(rest, style),
   ];
+}
+
+/** The cost matters only to those who size a swarm, so they have to ask for the full summary. */
+function subjectIn(summary: Summary, mode: TextOptions["mode"]): ReturnType<typeof subjectOf> {
+  return subjectOf(summary).filter(([label]) => label !== "cost" || mode === "full");
 }
 
 function subject(facts: ReturnType<typeof subjectOf>, style: Style): string[] {

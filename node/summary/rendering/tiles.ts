@@ -7,6 +7,7 @@ import { otherFailuresOf } from "../failures.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
 import { durationsOfRun, nounOf, successfulDurations } from "../metrics.ts";
+import { periodsOf } from "../periods.ts";
 import { hasEnded, hasHeld, isFailing } from "../state.ts";
 import { measuredIterations, loadSeconds } from "../warm-up.ts";
 import { counted, number } from "../words.ts";
@@ -96,7 +97,12 @@ function agentTile(summary: Summary, current = peakAgents(summary)): Tile[] {
   // A report made from an Artillery result file has no agents.
   if (agents.planned === 0) return [];
   const missing = agents.coverage < 1 ? `${number(agents.reported)} reported` : "";
-  const trouble = [agents.lost > 0 ? `${number(agents.lost)} lost` : missing, GENERATOR[generator.verdict]];
+  // A short freeze leaves the verdict on the whole run as it was, but the timeline shows it.
+  const fellBehind = periodsOf(summary).some(({ kind }) => kind === "overloaded") ? "behind at times" : "";
+  const trouble = [
+    agents.lost > 0 ? `${number(agents.lost)} lost` : missing,
+    GENERATOR[generator.verdict] || fellBehind,
+  ];
   const note = trouble.filter(Boolean).join(", ") || (partial ? "" : hasEnded(summary) ? "kept up" : "keeping up");
   const tone = trouble[0] !== "" || generator.verdict === "bottleneck" ? "bad" : trouble[1] === "" ? "" : "warn";
   return [{ name: "Agents", value: number(current), note, tone }];

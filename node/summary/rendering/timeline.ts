@@ -6,6 +6,7 @@ import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mar
 import { clipped } from "../columns.ts";
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, firstNames, trim } from "../format.ts";
+import { isResume } from "../judging/warnings.ts";
 import { nounOf } from "../metrics.ts";
 import { periodLabel, periodsOf } from "../periods.ts";
 import { queriedAt, queryNamesIn } from "../queried.ts";
@@ -67,13 +68,14 @@ function withOneText(marks: readonly Mark[]): Mark[] {
 }
 
 function changeMarks({ changes = [] }: Summary): Mark[] {
-  const marks = changes.map(({ atSeconds: atS, factor, vus }): Mark => {
+  const marks = changes.map(({ atSeconds: atS, factor, vus }, i): Mark => {
     const mark = (label: string, text: string): Mark => ({
       atS,
       label,
       text: `${text} at ${clock(atS)}`,
       colour: "purple",
     });
+    if (isResume(changes, i)) return mark("resumed", "resumed");
     if (vus !== undefined) return mark(counted(vus, "user"), `set to ${counted(vus, "user")}`);
     return factor === 0 ? mark("paused", "paused") : mark(`×${trim(factor)}`, `scaled to ${trim(factor)} × the plan`);
   });

@@ -34,6 +34,7 @@ function live({ started = 100, target = 100, vus = 10, memoryMb = 200, cpuMs = 1
     scenarios: {},
     iterations: { dropped: {} },
     errors: [],
+    agents: {},
     generator: { cpuMsPerIteration: cpuMs, memoryMb, cores },
   };
 }
@@ -104,6 +105,7 @@ it("says how much room was left, or how many agents the test needs", () => {
     "10ms of CPU per iteration, 200 MB per agent",
     "there was CPU for about 3.3 times this load",
   ]);
+  assert.equal(costTexts({ ...live({ started: 70, target: 70 }), agents: { shortOfCpu: ["a"] } }).length, 1);
   assert.equal(costTexts(live({ started: 280, target: 690 }))[1], "the test needs about 10 agents of this size");
 });
 
