@@ -110,7 +110,7 @@ function View({ route: [view, first, second], status }: { route: readonly string
 
 /** Goes to what the user most likely came for: the active run, or else the list of runs, or else the form. */
 function Home({ status }: { status: Status }): VNode {
-  const { value } = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 2000);
+  const { value } = usePoll<{ runs: RunEntry[] }>("runs", 2000);
   useEffect(() => {
     if (value === null) return;
     const active = value.runs.filter(isActive);

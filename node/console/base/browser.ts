@@ -23,18 +23,28 @@ export function useTitle(title: string): void {
   useEffect(() => void (document.title = `${title} · loadswarm`), [title]);
 }
 
+type Place = "sessionStorage" | "localStorage";
+
+export function readStored<T>(key: string, initial: T, place: Place = "sessionStorage"): T {
+  return orElse(() => JSON.parse(window[place].getItem(`loadswarm.${key}`) ?? "null") ?? initial, initial);
+}
+
+export function writeStored(key: string, value: unknown, place: Place = "sessionStorage"): void {
+  try {
+    // If the new value does not fit, the old one must not come back after a reload.
+    window[place].removeItem(`loadswarm.${key}`);
+    window[place].setItem(`loadswarm.${key}`, JSON.stringify(value));
+  } catch {
+    // Storage is unavailable or full, so the value does not survive a reload.
+  }
+}
+
 /** Like `useState`, but the value survives a reload, unless the browser forbids storage. */
-export function useStored<T>(key: string, initial: T, place: "sessionStorage" | "localStorage" = "sessionStorage") {
-  const [value, setValue] = useState<T>(() => {
-    return orElse(() => JSON.parse(window[place].getItem(`loadswarm.${key}`) ?? "null") ?? initial, initial);
-  });
+export function useStored<T>(key: string, initial: T, place?: Place) {
+  const [value, setValue] = useState<T>(() => readStored(key, initial, place));
   const store = (next: T): void => {
     setValue(next);
-    try {
-      window[place].setItem(`loadswarm.${key}`, JSON.stringify(next));
-    } catch {
-      // Storage is unavailable, so the value lasts only as long as the component.
-    }
+    writeStored(key, next, place);
   };
   return [value, store] as const;
 }

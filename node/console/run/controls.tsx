@@ -9,6 +9,7 @@ import { trim } from "../../summary/format.ts";
 import { unreachedText } from "../../summary/rendering/subject.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";
+import { usePoll } from "../base/poll.ts";
 import { useStart } from "../base/start.ts";
 
 const LABELS = { rate: "Iterations per second", vus: "Users", factor: "Multiple of the plan" };
@@ -99,8 +100,11 @@ export function Controls({ summary, changed }: { summary: Summary; changed(): vo
   );
 }
 
-export function RunAgain({ run }: { run: string }): VNode {
+/** The history keeps neither credentials nor files, so only a run that the agents still remember is offered. */
+export function RunAgain({ run }: { run: string }): VNode | null {
   const { start, isBusy, problems } = useStart(`${runPath(run)}/again`);
+  const remembered = usePoll<{ runs: { run: string }[] }>("runs?stored=false", 5000, () => true).value?.runs;
+  if (!remembered?.some((one) => one.run === run)) return null;
   return (
     <>
       <div class="controls">

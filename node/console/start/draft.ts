@@ -1,7 +1,7 @@
 // Keeps the plan or script that is being edited, and the files that go with it.
 
 import { useState } from "preact/hooks";
-import { useStored } from "../base/browser.ts";
+import { readStored, useStored, writeStored } from "../base/browser.ts";
 
 /** Larger files are not opened in the editor: they are data or libraries, and would make the editor slow. */
 const MAX_EDITED_BYTES = 2 ** 20;
@@ -58,6 +58,8 @@ export interface Draft {
   /** The other files, by their paths. */
   readonly files: ReadonlyMap<string, Blob>;
   setMain(main: Main): void;
+  /** Replaces the text in the editor by a whole file. */
+  open(main: Main): void;
   /** Adds files. If one of them looks like a test, it replaces the text in the editor. */
   add(files: readonly File[]): Promise<void>;
   /** Opens this file in the editor, and moves the file that was being edited to `files`. */
@@ -65,26 +67,56 @@ export interface Draft {
   remove(path: string): void;
 }
 
-/** Keeps the added files in memory while another view is shown. They are too large for session storage. */
-let kept: ReadonlyMap<string, Blob> = new Map();
+/** This much of the files survives a reload. They may hold credentials, so they go only into the tab's small storage. */
+const MAX_STORED_BYTES = 2 * 2 ** 20;
+
+/** Keeps all added files in memory while another view is shown. */
+let kept: ReadonlyMap<string, Blob> = new Map(
+  readStored<[string, string][]>("files", []).map(([path, base64]) => [
+    path,
+    new Blob([Uint8Array.from(atob(base64), (character) => character.charCodeAt(0))]),
+  ]),
+);
+
+async function store(files: ReadonlyMap<string, Blob>): Promise<void> {
+  let sizeBytes = 0;
+  const fitting = [...files]
+    .sort(([, a], [, b]) => a.size - b.size)
+    .filter(([, { size }]) => (sizeBytes += size) <= MAX_STORED_BYTES);
+  const encoded = fitting.map(async ([path, file]) => {
+    const bytes = new Uint8Array(await file.arrayBuffer());
+    return [path, btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))];
+  });
+  // A file cannot be read if it has changed on the disk since it was chosen.
+  const entries = await Promise.all(encoded).catch(() => []);
+  if (files === kept) writeStored("files", entries);
+}
 
 export const isEditable = (path: string, { size }: Blob): boolean =>
   /\.(ya?ml|json|[cm]?[jt]s|py)$/i.test(path) && size <= MAX_EDITED_BYTES;
 
-export function useDraft(): Draft {
+/** Calls `onOtherTest` when a file of another name is opened. */
+export function useDraft(onOtherTest: () => void): Draft {
   const [main, setMain] = useStored<Main>("draft", { name: "plan.yaml", text: EXAMPLES["plan.yaml"] });
   const [files, show] = useState(kept);
-  const change = (added: Iterable<readonly [string, Blob]>, removed?: string): void =>
+  const change = (added: Iterable<readonly [string, Blob]>, removed?: string): void => {
     show((kept = new Map([...kept, ...added].filter(([path]) => path !== removed))));
+    void store(kept);
+  };
+  const open = (next: Main): void => {
+    if (next.name !== main.name) onOtherTest();
+    setMain(next);
+  };
   return {
     main,
     files,
     setMain,
+    open,
     remove: (path) => change([], path),
     async edit(name) {
       const text = await textOf(files.get(name)!);
       change([[main.name, new Blob([main.text])]], name);
-      setMain({ name, text });
+      open({ name, text });
     },
     async add(chosen) {
       // If the user chose a folder, each file is named by its path within that folder.
@@ -92,7 +124,7 @@ export function useDraft(): Draft {
       const added = all.filter(([path]) => !/(^|\/)\.[^/]*\//.test(path));
       const test = await testAmong(added, main.name);
       change(added, test?.name);
-      if (test !== null) setMain(test);
+      if (test !== null) open(test);
     },
   };
 }

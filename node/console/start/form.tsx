@@ -30,9 +30,9 @@ export interface Fields {
   set(name: string, value: string): void;
 }
 
-export function useFields(key: string, initial: Values): Fields {
+export function useFields(key: string, initial: Values): Fields & { setAll(values: Values): void } {
   const [values, store] = useStored(key, initial);
-  return { values, set: (name, value) => store({ ...values, [name]: value }) };
+  return { values, set: (name, value) => store({ ...values, [name]: value }), setAll: store };
 }
 
 interface FieldProps {

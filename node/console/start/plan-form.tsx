@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { MAX_UPLOAD_BYTES, type Status, type Validation } from "../../common/console-api.ts";
 import { bytes } from "../../summary/format.ts";
+import { select } from "../../summary/selection.ts";
 import { problemsOf, send } from "../base/api.ts";
 import { Notice, Problems } from "../base/parts.tsx";
 import { useStart } from "../base/start.ts";
@@ -18,8 +19,9 @@ const BYTES_PER_EXTRA_SECOND = 10 * 2 ** 20;
 const MAX_LISTED_FILES = 100;
 
 export function PlanForm({ status, mayStart }: { status: Status; mayStart: boolean }): VNode {
-  const draft = useDraft();
   const of = form.useFields("overrides", {});
+  // The overrides of one test would change the load or the host of the next.
+  const draft = useDraft(() => of.setAll({ queue: of.values["queue"] }));
   const area = useRef<HTMLTextAreaElement>(null);
   const { start, isBusy, problems, forget } = useStart("start");
   const { main, files } = draft;
@@ -104,10 +106,10 @@ function useValidation(upload: (() => FormData) | null, sizeBytes: number, input
   return state;
 }
 
-function Toolbar({ draft: { main, setMain } }: { draft: Draft }): VNode {
+function Toolbar({ draft: { main, setMain, open } }: { draft: Draft }): VNode {
   const show = (name: keyof typeof EXAMPLES): void => {
     const isOwn = main.text.trim() !== "" && !Object.values(EXAMPLES).includes(main.text);
-    if (!isOwn || confirm("Replace the text in the editor?")) setMain({ name, text: EXAMPLES[name] });
+    if (!isOwn || confirm("Replace the text in the editor?")) open({ name, text: EXAMPLES[name] });
   };
   return (
     <div class="toolbar">
@@ -132,6 +134,7 @@ function Toolbar({ draft: { main, setMain } }: { draft: Draft }): VNode {
 }
 
 function Files({ draft }: { draft: Draft }): VNode {
+  const { shown, leftOut } = select([...draft.files], MAX_LISTED_FILES);
   const chosen = async (event: Event): Promise<void> => {
     const input = event.currentTarget as HTMLInputElement;
     await draft.add([...input.files!]);
@@ -155,7 +158,7 @@ function Files({ draft }: { draft: Draft }): VNode {
         </label>
       </div>
       <ul class="files">
-        {[...draft.files].slice(0, MAX_LISTED_FILES).map(([path, file]) => (
+        {shown.map(([path, file]) => (
           <li key={path}>
             <span>
               {path} <small>{bytes(file.size)}</small>
@@ -170,7 +173,7 @@ function Files({ draft }: { draft: Draft }): VNode {
             </button>
           </li>
         ))}
-        {draft.files.size > MAX_LISTED_FILES && <li>and {draft.files.size - MAX_LISTED_FILES} more</li>}
+        {leftOut > 0 && <li>and {leftOut} more</li>}
       </ul>
     </section>
   );

@@ -4,10 +4,11 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import type { GeneratorVerdict, Summary } from "../../core/summary-type.ts";
 import { percent } from "../../summary/format.ts";
+import { periodBrief, periodsOf } from "../../summary/periods.ts";
 import { counted, number } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { useTitle } from "../base/browser.ts";
-import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
+import { Badge, Bar, Empty, Notice, Problems, Tile, type Tone } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { COLLATOR, figures, Table } from "../base/table.tsx";
 import type { RunEntry } from "./runs.tsx";
@@ -71,17 +72,25 @@ export function Swarm(): VNode {
   const runs = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 3000).value?.runs;
   const running = runs?.find(({ state }) => state === "running");
   const summaryPath = running === undefined ? null : `${runPath(running.run)}?${WITHOUT_TABLES}`;
-  const loads = usePoll<Summary>(summaryPath, 2000).value?.members;
+  const summary = usePoll<Summary>(summaryPath, 2000).value;
+  const loads = summary?.members;
+  // A lost agent soon stops being a member, so only the run still knows it.
+  const losses = (summary ? periodsOf(summary) : []).filter(({ kind }) => kind === "agent_lost");
+  const lost = losses.map((period) => periodBrief(period, summary!)).join("; ");
   useTitle("Swarm");
   // The map can have thousands of squares, so render it again only when the members or their loads change.
   const view = useMemo(() => {
     const byId = new Map(loads?.map((entry) => [entry.id, entry]));
-    return value && <Overview {...value} members={value.members.map((one) => ({ ...one, ...byId.get(one.id) }))} />;
-  }, [value, loads]);
+    return (
+      value && (
+        <Overview {...value} lost={lost} members={value.members.map((one) => ({ ...one, ...byId.get(one.id) }))} />
+      )
+    );
+  }, [value, loads, lost]);
   return view ?? (error === null ? <Empty>Loading…</Empty> : <Problems problems={error.problems} />);
 }
 
-function Overview({ self, quorum, members: unsorted }: Members): VNode {
+function Overview({ self, quorum, members: unsorted, lost }: Members & { lost: string }): VNode {
   const { compare } = COLLATOR;
   const rank = (member: Member) => RANKS.indexOf(conditionOf(member));
   const known = ({ load }: Member) => Number(load !== undefined);
@@ -95,6 +104,7 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
       <div class="heading">
         <h1>Swarm</h1>
       </div>
+      {lost !== "" && <Notice tone="warn">In the current run, {lost}.</Notice>}
       <dl class="tiles">
         <Tile
           name="Agents"

@@ -69,11 +69,16 @@ const IN_KUBERNETES = /^[kK]8[sS]:\/\/([a-z\d](?:[a-z\d-]{0,61}[a-z\d])?(?:\/[a-
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
 
 /** Parses the value of an option. `source` names the flag, variable or file to mention in errors. */
-export function parseOption(spec: OptionSpec, text: string, source: string, code: "USAGE" | "CONFIG_INVALID"): unknown {
+export function parseOption(
+  spec: OptionSpec,
+  text: string,
+  source: string,
+  code: "USAGE" | "CONFIG_INVALID",
+  help = `${spec.name}: ${spec.help}`,
+): unknown {
   const wrong = (expected: string): LoadswarmError => {
     const message = `${source}: ${JSON.stringify(text)} is not ${expected}`;
-    const hint = `${spec.name}: ${spec.help}`;
-    return code === "USAGE" ? new FlagError(source, message, hint) : new LoadswarmError(code, message, hint);
+    return code === "USAGE" ? new FlagError(source, message, help) : new LoadswarmError(code, message, help);
   };
   switch (spec.type) {
     case "string":
@@ -107,8 +112,7 @@ export function parseOption(spec: OptionSpec, text: string, source: string, code
       if (spec.name === "duration" && text === FOREVER) return FOREVER_MS;
       const read = readDuration(text);
       // In curl and hey, -d sets the body, so point those users to --body.
-      const hint =
-        spec.short === "d" && /[{=@]/.test(text) ? "To send a body, use --body." : `${spec.name}: ${spec.help}`;
+      const hint = spec.short === "d" && /[{=@]/.test(text) ? "To send a body, use --body." : help;
       if (!read.ok) throw new LoadswarmError(code, `${source}: ${read.message}`, hint);
       return inRange(spec, read.value, wrong);
     }

@@ -85,8 +85,9 @@ function valuesOf(json: string | File): SourceValues {
       throw usage(`the option "${name}" must be a text, a number or a boolean`);
     if (spec.type !== "boolean" && all.includes(true)) throw usage(`--${name} needs a value`);
     const texts = all.map(String);
+    // The errors go without the flag's help, which describes the command line and not a form.
     if (spec.type === "repeated") values[name] = texts;
-    else if (texts.length > 0) values[name] = parseOption(spec, texts.at(-1)!, `--${name}`, "USAGE");
+    else if (texts.length > 0) values[name] = parseOption(spec, texts.at(-1)!, `--${name}`, "USAGE", "");
   }
   return values;
 }

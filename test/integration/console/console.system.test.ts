@@ -114,6 +114,7 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await page.getByLabel("Run time").fill("soon");
     await page.keyboard.press("Enter");
     await page.getByRole("alert").getByText("Run time").waitFor();
+    assert.doesNotMatch(await page.locator("form").innerText(), /duration:/, "the flag's help is not quoted");
     await assertAccessible(page);
     await page.getByLabel("Run time").fill("300");
     await page.keyboard.press("Enter");
@@ -133,7 +134,9 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
     await waiting.getByText(`The run is queued behind ${first} of `).waitFor();
     await assertAccessible(waiting);
     await follow(waiting, "Runs");
-    await waiting.getByRole("table").getByText(`queued behind ${first}`).waitFor();
+    await waiting.setViewportSize({ width: 320, height: 700 });
+    const badge = await waiting.getByRole("table").getByText(`queued behind ${first}`).boundingBox();
+    assert.ok(badge!.x + badge!.width <= 320, "a phone shows the whole text");
     const headers = { authorization: `Bearer ${FULL}` };
     await fetch(`${agents[0].apiUrl}/api/v1/runs/${queued}/stop`, { method: "POST", headers });
     assert.equal((await summaryOf(queued)).state, "stopped");
@@ -179,6 +182,12 @@ describe("the console", { skip: WITHOUT_CHROMIUM }, () => {
       .waitFor();
     await page.locator(".happened").getByText("was lost").waitFor();
     await page.getByText("2 agents", { exact: true }).waitFor();
+  });
+
+  it("names the lost agent on the swarm's page", async () => {
+    const swarm = await open(`${agents[0].apiUrl}/#/swarm`, FULL);
+    await swarm.getByText(/^In the current run, agent three /).waitFor();
+    await swarm.close();
   });
 
   it("pauses the run, and resumes it at the rate that was set", async () => {
@@ -243,7 +252,12 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await follow(page, "Plan or script");
     const files = Object.entries({ "ids.csv": "id\n7\n", "mine.yaml": plan });
     const chosen = files.map(([name, text]) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) }));
+    await page.getByLabel("Host").fill("http://127.0.0.1:1");
     await page.getByLabel("Upload files").setInputFiles(chosen);
+    await page.getByRole("button", { name: "Remove ids.csv" }).waitFor();
+    assert.equal(await page.getByLabel("Host").inputValue(), "", "the overrides were those of another test");
+    await until("the file is stored", () => page.evaluate("sessionStorage['loadswarm.files']?.includes('ids.csv')"));
+    await page.reload();
     await page.getByRole("button", { name: "Line 10" }).first().click();
     await assertAccessible(page);
     const editor = page.getByRole("textbox", { name: "Plan or script" });
@@ -346,6 +360,17 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     await until("another run", async () => (await runOn(page)) !== second);
     await page.getByRole("heading", { name: "uploaded failed" }).waitFor();
     assert.equal(received.filter(({ url }) => url === "/broken/7").length, 8);
+  });
+
+  it("opens on the list if there are only stored runs, and does not offer to run those again", async () => {
+    const restarted = await open(agents[0].apiUrl, FULL);
+    await restarted.route("**/runs?stored=false", (route) => route.fulfill({ json: { runs: [] } }));
+    await restarted.goto(agents[0].apiUrl);
+    await restarted.getByRole("heading", { name: "Runs", exact: true }).waitFor();
+    await Promise.all([restarted.waitForResponse("**/runs?stored=false"), follow(restarted, `${second}$`)]);
+    await restarted.getByRole("heading", { name: "uploaded failed" }).waitFor();
+    assert.equal(await restarted.getByRole("button", { name: "Run again" }).count(), 0);
+    await restarted.close();
   });
 
   it("starts nothing twice if the response to a start is lost and the user tries again after the run", async () => {
