@@ -194,7 +194,7 @@ const MAY_IMPORT: Record<string, string[]> = {
     "test/support/",
     "test/chaos/",
   ],
-  dashboards: [],
+  dashboards: ["node"],
   examples: [],
   k8s: [],
   sim: ["node/core/", "node/engine/", "node/timing/", "node/budget/", "node/plan/", "node/metrics/", "node/common/"],

@@ -14,7 +14,6 @@ import { currentPeriod, periodLabel, periodsOf, periodText } from "../../summary
 import { waitingText } from "../../summary/queued.ts";
 import { SIDES } from "../../summary/rendering/happened.ts";
 import { hasEnded, isFailing, kindText, lacksData, stateText } from "../../summary/state.ts";
-import type { Waiting } from "../waiting-view.ts";
 
 /** Each of these takes a series, or three for a period. Crossed thresholds and the most serious periods are kept. */
 const MAX_THRESHOLDS = 100;
@@ -23,6 +22,8 @@ const MAX_PERIODS = 20;
 const MAX_SENTENCE_LENGTH = 600;
 
 const NO_QUORUM = { state: "no quorum", headline: "too few agents can reach each other to carry the run on" };
+
+export type Waiting = Parameters<typeof waitingText>[0];
 
 export interface Moment {
   readonly nowMs: number;

@@ -14,8 +14,14 @@ import { requestsOf } from "../../plan/requests.ts";
 import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { allRequests } from "../../summary/warm-up.ts";
-import type { Waiting } from "../waiting-view.ts";
-import { loadRatioOf, type Moment, reportReadings, revisionOf, waitingReadings } from "./report-readings.ts";
+import {
+  loadRatioOf,
+  type Moment,
+  reportReadings,
+  revisionOf,
+  type Waiting,
+  waitingReadings,
+} from "./report-readings.ts";
 
 /** The swarm is queried at most this often. The value is just below the default push interval, so each push can query. */
 const REFRESH_MS = 4500;
