@@ -3,7 +3,7 @@
 import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
 import { lastScenariosOf } from "../plan/schedule/sequence.ts";
 import { hasVuTime, scaledVus } from "../plan/schedule/vu-time.ts";
-import type { Plan } from "../plan/types.ts";
+import type { Plan, Scenario } from "../plan/types.ts";
 import { isPaced, namesOf, peakOf, sharesOf } from "./overrides.ts";
 
 /** Rounding may move each scenario's users by this fraction, so that no share of the load is off by 5 %. */
@@ -29,25 +29,31 @@ export function mixWarning(plan: Plan, iterations: number | null, vus: number | 
   return `${flag} ${total} ${keepsUnit ? "changes" : "may change"} the test's mix, because ${divided}${advice}`;
 }
 
+/** `peaks` has the name of each scenario with its users as written, which are 0 if it has a rate. */
+export function roundingWarnings(factor: number, peaks: readonly (readonly [string, number])[]): string[] {
+  const rounded = peaks.flatMap(([name, peak]) => {
+    const [whole, exact] = [scaledVus(peak, factor), factor * peak];
+    return peak === 0 || isNearlyExact(whole, exact) ? [] : `${name} from ${Number(exact.toPrecision(3))} to ${whole}`;
+  });
+  const ofMix = peaks.length > 1 ? ", which changes the test's mix" : "";
+  return rounded.length === 0 ? [] : [`the factor ${factor} rounds the users of ${rounded.join(", and of ")}${ofMix}`];
+}
+
 /** Says which parts of a test its factor does not multiply exactly. */
 export function factorWarnings({ factor, scenarios, hasLiveVus }: Plan): string[] {
   if (factor === undefined) return [];
+  const usersOf = ({ executor }: Scenario): number => (hasVuTime(executor) && !hasLiveVus ? peakOf(executor) : 0);
+  const peaks = scenarios.map((one) => [one.name, usersOf(one)] as const);
+  const warnings = roundingWarnings(factor, peaks);
   const fixed = scenarios.filter(({ executor }) => hasFixedIterations(executor));
-  const limited = scenarios
-    .filter(isPaced)
-    .filter(({ executor }) => (executor.maxVUs ?? executor.stageVUs) !== undefined);
-  const rounded = scenarios.flatMap(({ name, executor }) => {
-    const planned = hasVuTime(executor) && !hasLiveVus ? peakOf(executor) : 0;
-    const [whole, exact] = [scaledVus(planned, factor), factor * planned];
-    if (planned === 0 || isNearlyExact(whole, exact)) return [];
-    return `${name} from ${Number(exact.toPrecision(3))} to ${whole}`;
-  });
-  const ofMix = scenarios.length > 1 ? ", which changes the test's mix" : "";
-  return [
-    ...(rounded.length > 0 ? [`rounds the users of ${rounded.join(", and of ")}${ofMix}`] : []),
-    ...(fixed.length > 0 ? [`does not multiply the fixed iterations of ${namesOf(fixed)}`] : []),
-    ...(factor > 1 && limited.length > 0
-      ? [`does not raise maxVUs or connections, so ${namesOf(limited)} may drop iterations`]
-      : []),
-  ].map((text) => `the factor ${factor} ${text}`);
+  if (fixed.length > 0)
+    warnings.push(`the factor ${factor} does not multiply the fixed iterations of ${namesOf(fixed)}`);
+  const limited = scenarios.filter(
+    (one) => isPaced(one) && (one.executor.maxVUs ?? one.executor.stageVUs) !== undefined,
+  );
+  if (factor > 1 && limited.length > 0)
+    warnings.push(
+      `the factor ${factor} does not raise maxVUs or connections, so ${namesOf(limited)} may drop iterations`,
+    );
+  return warnings;
 }

@@ -302,7 +302,8 @@ export function overrideSettings(document: Document, values: SourceValues): void
 /** Applies the flags that concern the run as a whole, whichever tool sends its load. */
 export function overrideRun(document: Written, values: SourceValues): void {
   if (typeof values.label === "string") document["label"] = values.label;
-  if (values.factor === 1) delete document["factor"];
+  // A tool whose load cannot be scaled during a run has applied the factor while it read the test.
+  if (values.factor === 1 || toolOfDocument(document).traits.hasFixedLoad) delete document["factor"];
   else if (typeof values.factor === "number") document["factor"] = values.factor;
   if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];

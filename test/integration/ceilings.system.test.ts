@@ -94,6 +94,7 @@ describe("a run that is certain to pass a ceiling sends nothing", () => {
   const threads = (name) => jmx(group({ threads: 9, seconds: 5 }, http(origin, `/${name}`)));
   for (const [kind, ending, contentOf, expected, flags = [], needs = {}] of [
     ["plan", "yaml", (name) => plan(name, atRate(200)), `200 ${RATE}`],
+    ["factor", "yaml", (name) => plan(name, atRate(10)), `30 ${RATE}`, ["--factor", "3"]],
     ["long", "yaml", (name) => plan(name, atRate(1, "1h")), "1h, which is more than --allow-duration 15s"],
     ["k6", "js", (name) => k6(name, { vus: 80, duration: "5s" }), `80 ${VUS}`],
     ["artillery", "yml", artillery, `50 ${RATE}`],

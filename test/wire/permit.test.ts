@@ -116,6 +116,17 @@ describe("a run that an operator permits", () => {
     assert.deepEqual(trusting.withPermitted(run(2)), run(2));
   });
 
+  it("may be scaled up to the factor of its plan, and falls back to that", () => {
+    for (const signed of [0.5, 3]) {
+      const permitted = (factor: number) => {
+        const control = { ...RUN.control, scaling: { orderedAtMs: 1, factors: [{ fromMs: 0, factor }] } };
+        const run = { spec: { ...spec(), plan: { ...RUN.spec.plan, factor: signed } }, control };
+        return operators().withPermitted(run).control.scaling!.factors[0]!.factor;
+      };
+      assert.deepEqual([0.1, signed, 2 * signed].map(permitted), [0.1, signed, signed]);
+    }
+  });
+
   it("needs no permit if no operators are configured", () => {
     assert.equal(new Operators([], SWARM).refusalOf(without(spec())), null);
   });

@@ -52,10 +52,7 @@ describe("breakpoint", () => {
         }
       });
       assert.equal(schema, "loadswarm.breakpoint/1");
-      assert.ok(
-        Math.abs(sustainedRate / LIMIT - 1) <= 0.05 && steps.length <= 10,
-        stderr,
-      );
+      assert.ok(Math.abs(sustainedRate / LIMIT - 1) <= 0.05 && steps.length <= 10, stderr);
       assert.ok(firstFailingRate > LIMIT, stderr);
       assert.equal(Math.round(steps.reduce((sum, step) => sum + step.requests * step.failedFraction, 0)), refused);
       assert.match(stderr, /RATE +P95 +FAILED[^]*mostly status 503/);

@@ -114,7 +114,9 @@ it("names the endpoint that failed first", () => {
   const row = (ms, failed) => ({ requests: 100, failed, duration: { "p(95)": ms } });
   const steps = { slow: row(90, 0), broken: row(1, 50), strict: row(10, 0) };
   const causes = [threshold(false), { failed: 50 }, threshold(false, { metric: "http_req_duration{name:strict}" })];
-  const found = causes.map((cause) => breakpointOf("p", [step(300, { steps, ...cause })], 900, "precision").firstToFail);
+  const found = causes.map(
+    (cause) => breakpointOf("p", [step(300, { steps, ...cause })], 900, "precision").firstToFail,
+  );
   assert.deepEqual(found, ["slow", "broken", "strict"]);
 });
 

@@ -13,7 +13,7 @@ import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import { isFile } from "../../../loader/files/project-files.ts";
 import { load, type Loaded } from "../../../loader/load.ts";
-import { FACTOR, OWN_CLIENT } from "../../../loader/options/source-options.ts";
+import { OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
 import { PER_PROCESS_LOCKS, PROGRAM } from "../flags.ts";
 import { argsOf, type LoadedJmx, type Options } from "../loader/read.ts";
@@ -23,7 +23,7 @@ import { together } from "./follow.ts";
 import { writeLog } from "./log-file.ts";
 import { checkReport, makeReport } from "./report.ts";
 
-const APPLICABLE = SWARM_FLAGS.filter((spec) => !([...OWN_CLIENT, FACTOR] as readonly OptionSpec[]).includes(spec));
+const APPLICABLE = SWARM_FLAGS.filter((spec) => !(OWN_CLIENT as readonly OptionSpec[]).includes(spec));
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, PER_PROCESS_LOCKS];
 
 const USAGE = "loadswarm jmeter -n -t PLAN.jmx [options]";

@@ -6,6 +6,7 @@ import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { isInside } from "../../../common/folders.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, isFile, matching, planNameOf, withProjectFiles } from "../../../loader/files/project-files.ts";
+import { roundingWarnings } from "../../../loader/mix.ts";
 import { includedVariables, LEFT_BEHIND, systemVariables, withUnsent } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
@@ -56,13 +57,15 @@ const BASE_PROPERTIES = ".jmeter.properties";
 /** These flags of the user's JVM go to the agents. The others may not suit their Java or their machine. */
 const PORTABLE_FLAG = /^(-D(?!java\.io\.tmpdir|user\.(home|dir)|log4j\.conf)|-Xmx|-Xss|--add-(opens|exports)=)/;
 
+/** Script.java reads --factor from this property, because a thread group cannot be scaled once it has begun. */
+const FACTOR = "loadswarm.factor";
+
 const AS_PROPERTY = "Let the plan read a property, as in ${__P(threads,1)}, and set it with -e threads=50.";
 
 /** The flags that cannot be used with a JMeter plan, each with a hint on what to do instead. */
 const NOT_FOR_JMETER = {
   vus: AS_PROPERTY,
   rate: AS_PROPERTY,
-  factor: AS_PROPERTY,
   duration: AS_PROPERTY,
   target: AS_PROPERTY,
   tag: "Name the samplers in the plan.",
@@ -82,6 +85,7 @@ export const read: Reader = async (input, context) => {
   const project = await projectOf(resolve(input.name), context);
   const { inspection, local, texts, given, isDivided, isRemote } = project;
   const { cwd, file } = local;
+  checkFactor(project, context);
   const { usesValues, features } = needsOf(project, context);
   const { sources, flags, absolute } = filesOf(project, context);
   const root = commonFolder([cwd, ...sources.keys().map((path) => dirname(path))]);
@@ -142,6 +146,18 @@ export const read: Reader = async (input, context) => {
   return { loaded, document: JSON.parse(loaded.document) };
 };
 
+/** @throws LoadswarmError USAGE if --factor would multiply only a part of the load */
+function checkFactor({ elements, inspection, local }: Project, { options: { factor = null }, warn }: Context): void {
+  if (factor === null || factor === 1) return;
+  const shaping = elements.find(({ kind }) => kind.endsWith(".VariableThroughputTimer"));
+  if (shaping !== undefined) throw usageError(`--factor cannot multiply the rate of "${shaping.name}"`, AS_PROPERTY);
+  if (local.features.includes("lateGroups"))
+    throw usageError("--factor cannot multiply threads whose number is decided during the run", AS_PROPERTY);
+  const { layout, writtenThreads } = inspection;
+  const peaks = layout.groups.map(({ name }, i) => [name, writtenThreads[i]!] as const);
+  for (const warning of roundingWarnings(factor, peaks)) warn(warning);
+}
+
 function classPathArgs({ classPath, folders }: Project): string[] {
   const entries = classPath.entries.map((entry) => relative(folders.cwd, entry).replaceAll(sep, "/") || ".");
   return entries.length === 0 ? [] : [CLASS_PATH + entries.join(";")];
@@ -171,7 +187,8 @@ async function projectOf(file: string, context: Context) {
   const { cwd } = folders;
   const home = findJmeter(options.jmeter, context.env);
   const env = startVariables(home, context.env);
-  const given = [...(options.jmeterFlags ?? []), ...(options.env ?? []).map((entry): Flag => ["-J", entry])];
+  const entries = [...(options.env ?? []), ...((options.factor ?? 1) === 1 ? [] : [`${FACTOR}=${options.factor}`])];
+  const given = [...(options.jmeterFlags ?? []), ...entries.map((entry): Flag => ["-J", entry])];
   const properties = propertiesOf(given, flagsIn(env), home, cwd);
   const { values } = properties;
   const { elements, files: fragments } = readElements(file, cwd, values.get("includecontroller.prefix") ?? "");

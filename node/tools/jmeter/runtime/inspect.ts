@@ -11,6 +11,8 @@ const TIMEOUT_MS = 300_000;
 
 export interface Inspection {
   readonly layout: Layout;
+  /** The threads of each group of the layout without --factor. An Open Model group has 0. */
+  readonly writtenThreads: readonly number[];
   /** The domains of the HTTP samplers, as far as they are known before the run. */
   readonly hosts: readonly string[];
   /**

@@ -299,7 +299,8 @@ public final class Elements {
       var mode = ConstantThroughputTimer.Mode.values()[own.getCalcMode()];
       boolean isForGroup = mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup
           || mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup_Shared;
-      double intervalMs = 60_000 / (total.getThroughput() * user.group.worker.shareOf(isForGroup ? user.group : null));
+      double perMinute = user.group.factor * total.getThroughput();
+      double intervalMs = 60_000 / (perMinute * user.group.worker.shareOf(isForGroup ? user.group : null));
       // JMeter's shared modes round each interval to a millisecond. Carry the remainder, or the rate drifts.
       if (mode.compareTo(ConstantThroughputTimer.Mode.AllActiveThreads_Shared) >= 0 && Double.isFinite(intervalMs)) {
         carriedMs += intervalMs;
@@ -331,7 +332,7 @@ public final class Elements {
       Group group = user.group;
       synchronized (group) {
         if (group.arrivals == null) group.arrivals = new Arrivals(group, timer);
-        double atMs = group.arrivals.next(timer.getThroughput() / timer.getThroughputPeriod());
+        double atMs = group.arrivals.next(group.factor * timer.getThroughput() / timer.getThroughputPeriod());
         if (atMs >= group.schedule.endsMs[user.number]) throw new JMeterStopThreadException();
         return Math.max(0, Math.round(atMs - group.elapsedMs()));
       }

@@ -26,6 +26,8 @@ final class Group {
   final Map<Integer, User> users = new ConcurrentHashMap<>();
   Worker worker;
   Schedule schedule;
+  /** The value of --factor for a group of the load. It multiplies the threads, the arrivals and the timers' rates. */
+  double factor = 1;
   /** The index of the scenario, or -1 for a group of setup or teardown. */
   int scenario = -1;
   /** The place of thread 0 (plan/schedule/vu-placement.ts). */
@@ -120,7 +122,7 @@ final class Group {
 
   /** Starts the group. As in JMeter, its settings are evaluated now, since earlier groups may have set properties. */
   void begin(double atMs) {
-    Schedule now = new Schedule(element, worker.seed + number);
+    Schedule now = new Schedule(element, worker.seed + number, factor);
     if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
     schedule = now;
     if (isOpen()) starts = new Starts(this);

@@ -49,13 +49,13 @@ final class Schedule {
   private final AbstractThreadGroup group;
 
   /** All agents draw the same random arrivals from `seed`. The number of arrivals does not depend on the seed. */
-  Schedule(AbstractThreadGroup group, long seed) {
+  Schedule(AbstractThreadGroup group, long seed, double factor) {
     this.group = group;
     String kind = group.getClass().getName();
     replacesThreads = kind.equals(CONCURRENCY);
     if (group instanceof OpenModelThreadGroup open) {
       ThreadSchedule steps = Failable.get(() -> ThreadScheduleUtils.ThreadSchedule(open.getScheduleString()));
-      drawArrivals(steps, open.getRandomSeed() == 0 ? seed : open.getRandomSeed());
+      drawArrivals(multiplied(steps, factor), open.getRandomSeed() == 0 ? seed : open.getRandomSeed());
       int turns = (int) Math.max(MIN_TURNS, Math.min(MAX_TURNS, peakRate / ARRIVALS_PER_TURN));
       threads = Math.min(arrivalsMs.length, turns);
       loops = threads == 0 ? 0 : (arrivalsMs.length + threads - 1) / threads;
@@ -70,14 +70,16 @@ final class Schedule {
     if (replacesThreads && Script.written(group.getProperty("TargetLevel")).contains("__tstFeedback"))
       throw refusal("its number of threads follows the feedback of a timer");
     loops = replacesThreads ? -1 : loopsOf((LoopController) group.getSamplerController().clone());
-    threads = loops == 0 ? 0 : Math.max(0, group.getNumThreads());
+    int written = loops == 0 ? 0 : Math.max(0, group.getNumThreads());
+    // This rounds as `scaledVus` in plan/schedule/vu-time.ts does.
+    threads = written == 0 ? 0 : Math.max(1, (int) (written * factor + 0.5));
     if (threads > MAX_THREADS) throw refusal("it has more than " + MAX_THREADS + " threads");
     startsMs = new long[threads];
     endsMs = new long[threads];
     try {
       if (group instanceof ThreadGroup stock) scheduleStock(stock);
       else if (replacesThreads) scheduleConcurrency();
-      else askPlugIn();
+      else askPlugIn(written);
     } catch (ReflectiveOperationException error) {
       throw refusal(Main.reasonOf(error));
     }
@@ -135,6 +137,23 @@ final class Schedule {
     return kept;
   }
 
+  private static ThreadSchedule multiplied(ThreadSchedule written, double factor) {
+    List<ThreadScheduleStep> steps = new ArrayList<>(written.getSteps());
+    steps.replaceAll(step -> step instanceof ThreadScheduleStep.RateStep rate
+        ? new ThreadScheduleStep.RateStep(factor * rate.getRate()) : step);
+    return new ThreadSchedule() {
+      @Override
+      public List<ThreadScheduleStep> getSteps() {
+        return steps;
+      }
+
+      @Override
+      public double getTotalDuration() {
+        return written.getTotalDuration();
+      }
+    };
+  }
+
   /** Sets `arrivalsMs` and `peakRate`. */
   private void drawArrivals(ThreadSchedule schedule, long seed) {
     List<ThreadScheduleStep> steps = schedule.getSteps();
@@ -188,14 +207,18 @@ final class Schedule {
     return (Long) group.getClass().getMethod(getter).invoke(group);
   }
 
-  private void askPlugIn() throws ReflectiveOperationException {
+  /** The plug-in knows only the `written` threads, so each of ours gets the times of the one at its place. */
+  private void askPlugIn(int written) throws ReflectiveOperationException {
     if (group instanceof TestStateListener listener) listener.testStarted();
     Method schedule = group.getClass().getDeclaredMethod("scheduleThread", JMeterThread.class, long.class);
     schedule.setAccessible(true);
     JMeterThread probe = new JMeterThread(new ListedHashTree(new LoopController()), null, null);
-    for (int thread = 0; thread < threads; thread++) {
-      probe.setThreadNum(thread);
-      schedule.invoke(group, probe, 0L);
+    for (int thread = 0, asked = 0; thread < threads; thread++) {
+      // A plug-in keeps its position between calls, so it must be asked for every thread in order.
+      for (; asked <= (thread + 0.5) * written / threads; asked++) {
+        probe.setThreadNum(asked);
+        schedule.invoke(group, probe, 0L);
+      }
       startsMs[thread] = probe.getStartTime();
       endsMs[thread] = probe.getEndTime();
     }

@@ -23,6 +23,7 @@ import org.apache.jmeter.services.FileServer;
 import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.testelement.property.*;
 import org.apache.jmeter.threads.*;
+import org.apache.jmeter.util.JMeterUtils;
 import org.apache.jmeter.util.JSR223TestElement;
 import org.apache.jmeter.visualizers.backend.BackendListener;
 import org.apache.jorphan.collections.*;
@@ -43,6 +44,7 @@ final class Script {
   /** Single-thread groups at the start of a serial plan. They run in setup, so all agents get their properties. */
   final List<Group> leading = new ArrayList<>();
   final List<Group> load = new ArrayList<>();
+  private final List<Integer> writtenThreads = new ArrayList<>();
   /** The groups that have no threads, unless setup changes a property that they depend on. */
   final List<Group> empty = new ArrayList<>();
   final List<Group> teardown = new ArrayList<>();
@@ -151,7 +153,8 @@ final class Script {
     }
     return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables",
         variables(), "local", local, "results", Results.startAndEndOfFile(SampleSaveConfiguration.staticConfig()),
-        "outputs", outputs, "features", used, "unknownFunctions", plugIns.unknownFunctions);
+        "outputs", outputs, "features", used, "unknownFunctions", plugIns.unknownFunctions,
+        "writtenThreads", writtenThreads);
   }
 
   /** Returns the user-defined variables, with which every thread starts. */
@@ -195,7 +198,7 @@ final class Script {
                                                                : load;
       groups.add(new Group(element, own, groups.size() + 1));
     }
-    for (Group group : load) group.schedule = new Schedule(group.element, 0);
+    for (Group group : load) group.schedule = new Schedule(group.element, 0, 1);
     boolean divides = !uses("lateGroups");
     if (divides) load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
     load.removeAll(empty);
@@ -204,6 +207,11 @@ final class Script {
     if (divides && isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
       while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0 && !load.get(0).isOpen())
         leading.add(load.remove(0));
+    for (Group group : load) {
+      writtenThreads.add(group.isOpen() ? 0 : group.schedule.threads);
+      group.factor = JMeterUtils.getPropDefault("loadswarm.factor", 1.0);
+      if (group.factor != 1) group.schedule = new Schedule(group.element, 0, group.factor);
+    }
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i, divides);
   }
 

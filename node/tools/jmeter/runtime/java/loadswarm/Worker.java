@@ -262,7 +262,7 @@ final class Worker {
       shared.begin(false);
       Uses.forget();
       Elements.TABLES.clear();
-      for (Group group : script.empty) if (!new Schedule(group.element, 0).curve().isEmpty()) throw group.changed();
+      for (Group group : script.empty) if (!new Schedule(group.element, 0, 1).curve().isEmpty()) throw group.changed();
     }
     for (Group group : script.load) {
       double sinceMs = Link.nowMs() - message.get("startMs").asDouble();
