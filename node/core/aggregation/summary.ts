@@ -141,9 +141,7 @@ export function summarise(
   const facts = { plan, merged, agents, iterations, vuLedger, unreported: gaps.unreported ?? [] };
   return {
     schema: "loadswarm.summary/1",
-    run: run.spec.id,
-    plan: plan.name,
-    ...(plan.label !== undefined && { label: plan.label }),
+    ...namesOf(run),
     state,
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
@@ -176,6 +174,10 @@ export function summarise(
     ...timeSeries,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
   };
+}
+
+function namesOf({ spec: { id, plan } }: RunRecord): Pick<Summary, "run" | "plan" | "label"> {
+  return { run: id, plan: plan.name, ...(plan.label !== undefined && { label: plan.label }) };
 }
 
 function thresholdsOf(

@@ -106,9 +106,7 @@ export function normalise(
   const plan: Plan = {
     kind: tool.kind,
     ...tool.traits,
-    name: typeof document["name"] === "string" ? document["name"] : "",
-    ...(typeof document["label"] === "string" && { label: document["label"] }),
-    ...(typeof document["factor"] === "number" && { factor: document["factor"] }),
+    ...headOf(document),
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
     ...(zones && { zones }),
@@ -178,6 +176,14 @@ function checkWarmUp(plan: Plan, problems: Problem[]): void {
   const [warmUp, test] = [plan.warmUpMs, durationMs(plan)].map(formatDuration);
   const message = `must be shorter than the test, of which it is a part, but is ${warmUp} of ${test}`;
   problems.push({ path: ["warmUp"], message });
+}
+
+function headOf({ name, label, factor }: Values): Pick<Plan, "name" | "label" | "factor"> {
+  return {
+    name: typeof name === "string" ? name : "",
+    ...(typeof label === "string" && { label }),
+    ...(typeof factor === "number" && { factor }),
+  };
 }
 
 function recordingOf({ precision, samples }: Values): Pick<Plan, "precision" | "samples"> {

@@ -26,11 +26,13 @@ function journeyOf(random, name, hasRate) {
     const scenario = { executor: `${isRamp ? "ramping" : "constant"}-arrival-rate`, ...load, lateLimit: "10s", flow };
     return { name, scenario, rate: level, users: 0, perSecond: level * flow.length };
   }
-  // These pauses divide a step, so that a user's last iteration does not count for more than its time.
-  const thinkMs = random.pick([500, 1000, 2000]);
+  // These times divide a step, so that a user's last iteration does not count for more than its time. The shortest is
+  // a pacing, because with so short a pause a busy machine would cost the user an iteration.
+  const everyMs = random.pick([500, 1000, 2000]);
   const load = isRamp ? { executor: "ramping-vus", stages } : { executor: "constant-vus", vus: level, duration: "1m" };
-  const scenario = { ...load, flow: [...flow, { think: `${thinkMs}ms` }] };
-  return { name, scenario, rate: 0, users: level, perSecond: (1000 * level * flow.length) / thinkMs };
+  const paused = everyMs === 500 ? { pacing: "500ms", flow } : { flow: [...flow, { think: `${everyMs}ms` }] };
+  const scenario = { ...load, ...paused };
+  return { name, scenario, rate: 0, users: level, perSecond: (1000 * level * flow.length) / everyMs };
 }
 
 function mixOf(seed) {
@@ -55,12 +57,9 @@ async function judge(seed, timed) {
   const scenarios = Object.fromEntries(journeys.map(({ name, scenario }) => [name, scenario]));
   const defaults = { headers: { "X-Run": "{{ run }}" } };
   writeFileSync(file, JSON.stringify({ name: "mix", target: target.url, defaults, scenarios }));
-  const flags = [
-    ...(kind === "rates" ? ["--rate", `${rate}`] : []),
-    ...["--max-rate", `${Math.ceil(8 * perSecond + 50)}`, "--step-duration", `${STEP_SECONDS}s`],
-    ...["--recovery", "0s", "--workers", "1", "--json"],
-  ];
-  const { code, stdout, stderr } = await loadswarm("breakpoint", file, ...flags);
+  const bounds = [...(kind === "rates" ? ["--rate", `${rate}`] : []), "--max-rate", `${Math.ceil(8 * perSecond + 50)}`];
+  const timing = ["--step-duration", `${STEP_SECONDS}s`, "--recovery", "0s", "--workers", "1"];
+  const { code, stdout, stderr } = await loadswarm("breakpoint", file, ...bounds, ...timing, "--json");
   timed(() => assert.equal(code, 0, stderr));
   const { steps, range, unit, limitedBy } = JSON.parse(stdout);
   timed(() => {
