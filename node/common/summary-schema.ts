@@ -330,6 +330,8 @@ export const FINDING = v.object({
   /** The exit code of a run that the finding decides, and the few words with which a list of runs shows that run. */
   exitCode: optional(v.number()),
   label: optional(v.string()),
+  /** From `--factor`. */
+  factor: optional(v.number()),
   /** Set if `loadswarm k6`, `locust`, `artillery` and `jmeter` leave the finding out of their exit code. */
   strict: flag,
   /** Set if the finding is one of the outcome's `reasons`. */

@@ -71,6 +71,7 @@ const LAYERS: Record<string, string[]> = {
     "foreign.ts",
     "overridden.ts tools.ts",
     "convert source.ts",
+    "mix.ts",
     "files overrides.ts packages threshold-flags.ts",
     "cache",
     "options",

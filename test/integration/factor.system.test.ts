@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { entryOf } from "../../node/agent/history/stored-run.ts";
 import { startTarget } from "../engine/support.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
@@ -103,8 +104,11 @@ for (const [name, contentOf, expected, flags, ownCommand, needs = {}] of [
         assert.equal(code, 0, stdout + stderr);
         const counts = Object.entries(Object.groupBy(target.seen, (url) => url)).map(([url, all]) => [url, all.length]);
         assert.deepEqual(Object.fromEntries(counts), expected);
-        const { run, label } = JSON.parse(readFileSync(json, "utf8"));
-        assert.equal(label, LABEL);
+        const summary = JSON.parse(readFileSync(json, "utf8"));
+        const { run, label, scenarios } = summary;
+        assert.deepEqual([label, entryOf({ summary, publishedAtMs: 0 }, 0).view.label], [LABEL, LABEL]);
+        assert.doesNotMatch(stdout, /the load was changed/);
+        if (scenarios.closed !== undefined) assert.match(scenarios.closed.load, /6 virtual users/);
         for (const { apiUrl } of to.length === 0 ? [] : agents) {
           const { runs } = await (await fetch(`${apiUrl}/api/v1/runs`)).json();
           assert.equal(runs.find((one) => one.run === run).label, LABEL);

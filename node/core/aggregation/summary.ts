@@ -21,6 +21,7 @@ import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { expectedDurationMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
+import { atOwnFactor } from "../../plan/schedule/vu-time.ts";
 import { failureRatesOf } from "../../plan/script-settings.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
@@ -128,7 +129,7 @@ export function summarise(
   const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(plan, clock, agents, nowMs - askedAtMs);
   const evidence = { merged, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
-  const scenarios = scenariosOf(record.spec.plan, merged, clock);
+  const scenarios = scenariosOf(atOwnFactor(record.spec.plan), merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   const ofTool = toolFieldsOf?.(merged, plan, clock.isFinal ? { seconds: secondsOf({}), iterations } : null);
   const thresholds = thresholdsOf(record, evidence, secondsOf, { ...clock, state }, ofTool?.thresholds);
@@ -141,7 +142,7 @@ export function summarise(
   const facts = { plan, merged, agents, iterations, vuLedger, unreported: gaps.unreported ?? [] };
   return {
     schema: "loadswarm.summary/1",
-    ...namesOf(run),
+    ...headOf(run),
     state,
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
@@ -176,8 +177,9 @@ export function summarise(
   };
 }
 
-function namesOf({ spec: { id, plan } }: RunRecord): Pick<Summary, "run" | "plan" | "label"> {
-  return { run: id, plan: plan.name, ...(plan.label !== undefined && { label: plan.label }) };
+function headOf({ spec: { id, plan } }: RunRecord): Pick<Summary, "run" | "plan" | "label" | "factor"> {
+  const { name, label, factor } = plan;
+  return { run: id, plan: name, ...(label !== undefined && { label }), ...(factor !== undefined && { factor }) };
 }
 
 function thresholdsOf(

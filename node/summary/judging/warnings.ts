@@ -56,8 +56,10 @@ export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[numb
   return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
 }
 
-export function loadChanges({ changes = [] }: Summary): string[] {
-  const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
+export function loadChanges({ changes = [], factor }: Summary): string[] {
+  // The factor with which the run was published is a part of its planned load.
+  const later = changes.filter((change) => change.atSeconds > 0 || change.factor !== factor);
+  const all = later.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
   return all.length === 0 ? [] : [`${all.join(", ")}; the results are for the changed load, and not for the plan's`];
 }
 
