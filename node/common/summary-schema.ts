@@ -330,8 +330,6 @@ export const FINDING = v.object({
   /** The exit code of a run that the finding decides, and the few words with which a list of runs shows that run. */
   exitCode: optional(v.number()),
   label: optional(v.string()),
-  /** From `--factor`. */
-  factor: optional(v.number()),
   /** Set if `loadswarm k6`, `locust`, `artillery` and `jmeter` leave the finding out of their exit code. */
   strict: flag,
   /** Set if the finding is one of the outcome's `reasons`. */
@@ -540,6 +538,8 @@ export const SUMMARY = v.object({
   plan: v.string(),
   /** The name that the user has given this run with `--label`. */
   label: optional(v.string()),
+  /** From `--factor`. */
+  factor: optional(v.number()),
   state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
   /** Present while the run waits for its files, runs its setup, or has only its teardown or its last queries left. */
   phase: optional(v.picklist(["files", "setup", "teardown", "queries"])),

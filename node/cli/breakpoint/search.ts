@@ -118,7 +118,19 @@ export function nextLoad(steps: readonly Tried[], range: Range): number | null {
   const highest = highestLimitOf(steps);
   const bound = nearestLoad(range, Math.min(range.max, rounded(highest * (1 + PRECISION))), highest, range.max);
   const lacksBound = limitRangeOf(steps)[1] === null && triesAt(steps, bound) === 0;
+  const lower = lowerBoundOf(steps, range);
+  if (lower !== null && (next === null || steps.length === range.maxSteps - 1)) return lower;
   return next ?? deciding.find((rate) => triesAt(steps, rate) === 1) ?? (lacksBound ? bound : null);
+}
+
+/** If the limit is just above a step of the rise, the range would begin at the step before. This load narrows it. */
+function lowerBoundOf(steps: readonly Tried[], range: Range): number | null {
+  const { sustainedRate, firstFailingRate } = boundsOf(steps);
+  const [from] = limitRangeOf(steps);
+  if (firstFailingRate === null || from >= MAX_FRACTION_FOR_OUTLIER * sustainedRate) return null;
+  const highest = firstFailingRate / DRIFT / (1 + PRECISION / 4);
+  const load = nearestLoad(range, rounded(highest), from, highest);
+  return triesAt(steps, load) === 0 ? load : null;
 }
 
 /** Leaves out the failures at or below a load that has passed. */

@@ -26,13 +26,12 @@ function journeyOf(random, name, hasRate) {
     const scenario = { executor: `${isRamp ? "ramping" : "constant"}-arrival-rate`, ...load, lateLimit: "10s", flow };
     return { name, scenario, rate: level, users: 0, perSecond: level * flow.length };
   }
-  // These times divide a step, so that a user's last iteration does not count for more than its time. The shortest is
-  // a pacing, because with so short a pause a busy machine would cost the user an iteration.
-  const everyMs = random.pick([500, 1000, 2000]);
+  // These pauses divide a step, so that a user's last iteration does not count for more than its time. With shorter
+  // ones, a busy machine would cost the user an iteration.
+  const thinkMs = random.pick([1000, 2000]);
   const load = isRamp ? { executor: "ramping-vus", stages } : { executor: "constant-vus", vus: level, duration: "1m" };
-  const paused = everyMs === 500 ? { pacing: "500ms", flow } : { flow: [...flow, { think: `${everyMs}ms` }] };
-  const scenario = { ...load, ...paused };
-  return { name, scenario, rate: 0, users: level, perSecond: (1000 * level * flow.length) / everyMs };
+  const scenario = { ...load, flow: [...flow, { think: `${thinkMs}ms` }] };
+  return { name, scenario, rate: 0, users: level, perSecond: (1000 * level * flow.length) / thinkMs };
 }
 
 function mixOf(seed) {
@@ -41,7 +40,7 @@ function mixOf(seed) {
   const hasRate = (i) => (kind === "both" ? i === 0 || (i > 1 && random.next() < 0.5) : kind === "rates");
   const journeys = Array.from({ length: random.integer(2, 4) }, (_, i) => journeyOf(random, `j${i}`, hasRate(i)));
   const [rate, users, perSecond] = ["rate", "users", "perSecond"].map((key) => sum(journeys.map((one) => one[key])));
-  const capacity = perSecond * (1.1 + 3 * random.next());
+  const capacity = Math.ceil(STEP_SECONDS * perSecond * (1.1 + 3 * random.next())) / STEP_SECONDS;
   return { kind, journeys, rate, perSecond, capacity, load: { both: 1, users, rates: rate }[kind] };
 }
 

@@ -46,6 +46,11 @@ it("every step keeps the mix within 5 %, and ten steps have the limit in their r
     assert.ok(steps.length <= 10 && from <= limit && isBounded, `${from} to ${to} for ${limit}`);
   }));
 
+it("spends a step on the lower end of the range if the limit is just above a step of the rise", () => {
+  const [from, to] = limitRangeOf(search(rangeFor([rate(1)]), 502).steps);
+  assert.ok(from > 450 && from <= 502 && to > 502 && to < 600, `${from} to ${to}`);
+});
+
 it("says what has ended a search", () => {
   const ending = (scenarios, limit, flags) => search(rangeFor(scenarios, flags), limit).ending;
   assert.equal(ending([rate(1)], 700, { "max-steps": 30 }), "precision");
