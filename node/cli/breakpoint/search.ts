@@ -115,22 +115,26 @@ export function nextLoad(steps: readonly Tried[], range: Range): number | null {
   const hasGap = sustainedRate < MAX_FRACTION_FOR_OUTLIER * (firstFailingRate ?? 0);
   const aroundGap = steps.filter(({ rate, passed }) => rate === (passed ? sustainedRate : firstFailingRate));
   const next = choose(standing, range) ?? (hasGap ? choose(aroundGap, range) : null);
-  const highest = highestLimitOf(steps);
-  const bound = nearestLoad(range, Math.min(range.max, rounded(highest * (1 + PRECISION))), highest, range.max);
-  const lacksBound = limitRangeOf(steps)[1] === null && triesAt(steps, bound) === 0;
-  const lower = lowerBoundOf(steps, range);
-  if (lower !== null && (next === null || steps.length === range.maxSteps - 1)) return lower;
-  return next ?? deciding.find((rate) => triesAt(steps, rate) === 1) ?? (lacksBound ? bound : null);
+  const repeat = deciding.find((rate) => triesAt(steps, rate) === 1);
+  const bound = missingBoundOf(steps, range);
+  if (steps.length < range.maxSteps - 1) return next ?? repeat ?? bound;
+  // The last step must leave a range with two near ends, whichever result it has.
+  const isSafe = (rate: number): boolean =>
+    [true, false].every((passed) => missingBoundOf([...steps, { rate, passed, servedRate: 0 }], range) === null);
+  return bound ?? (next !== null && isSafe(next) ? next : (repeat ?? next));
 }
 
-/** If the limit is just above a step of the rise, the range would begin at the step before. This load narrows it. */
-function lowerBoundOf(steps: readonly Tried[], range: Range): number | null {
+/** If the limit is very near a step of the rise, one end of the range is missing or far away. This load gives that end. */
+function missingBoundOf(steps: readonly Tried[], range: Range): number | null {
   const { sustainedRate, firstFailingRate } = boundsOf(steps);
-  const [from] = limitRangeOf(steps);
-  if (firstFailingRate === null || from >= MAX_FRACTION_FOR_OUTLIER * sustainedRate) return null;
-  const highest = firstFailingRate / DRIFT / (1 + PRECISION / 4);
-  const load = nearestLoad(range, rounded(highest), from, highest);
-  return triesAt(steps, load) === 0 ? load : null;
+  if (firstFailingRate === null) return null;
+  const [from, to] = limitRangeOf(steps);
+  const [below, above] = [firstFailingRate / DRIFT / (1 + PRECISION / 4), highestLimitOf(steps)];
+  const loads = [
+    to === null ? nearestLoad(range, Math.min(range.max, rounded(above * (1 + PRECISION))), above, range.max) : null,
+    from < MAX_FRACTION_FOR_OUTLIER * sustainedRate ? nearestLoad(range, rounded(below), from, below) : null,
+  ];
+  return loads.find((load) => load !== null && triesAt(steps, load) === 0) ?? null;
 }
 
 /** Leaves out the failures at or below a load that has passed. */
