@@ -115,3 +115,18 @@ for (const [name, contentOf, expected, flags, ownCommand, needs = {}] of [
         }
       });
   });
+
+it("an upload takes both flags, and a later scale replaces the factor", async () => {
+  await using target = await startTarget();
+  const body = new FormData();
+  body.set("source", `${target.url}/`);
+  body.set("options", JSON.stringify({ rate: 5, duration: "5m", factor: 3, label: LABEL }));
+  const { run } = await (await fetch(`${agents[0].apiUrl}/api/v1/start`, { method: "POST", body })).json();
+  const listed = async () =>
+    (await (await fetch(`${agents[1].apiUrl}/api/v1/runs`)).json()).runs.find((one) => one.run === run);
+  await until("the run sends", () => target.seen.length > 0);
+  assert.partialDeepStrictEqual(await listed(), { factor: 3, label: LABEL });
+  assert.equal((await loadswarm("scale", run, "--factor", "2", "--to", agents[0].apiUrl)).code, 0);
+  await until("the other agent has the new factor", async () => (await listed()).factor === 2);
+  assert.equal((await loadswarm("stop", run, "--to", agents[0].apiUrl)).code, 0);
+});
