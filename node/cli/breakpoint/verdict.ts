@@ -17,8 +17,10 @@ import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
 import { loadSeconds } from "../../summary/warm-up.ts";
+import type { Unit } from "./range.ts";
 import {
   type Bounds,
+  type Ending,
   type Tried,
   boundsOf,
   highestPassOf,
@@ -34,6 +36,7 @@ const MAX_FAILED_FRACTION = 0.01;
 const MAX_UTILISATION = 0.8;
 /** Observed series are compared with a step of at most this part of the failing load, before the target began to queue. */
 const MAX_CALM_FRACTION = 0.7;
+const MAX_ENDPOINTS = 100;
 /** Too few VUs can cross a threshold on these metrics, however well the target does. */
 const OF_VUS: ReadonlySet<string> = new Set([
   "dropped_iterations",
@@ -44,13 +47,15 @@ const OF_VUS: ReadonlySet<string> = new Set([
 ]);
 
 export interface Step extends Tried, Pick<Summary, "observed"> {
-  /** Set for a locustfile. `rate` is then a number of users, and `achievedRate` is in requests per second. */
-  readonly unit?: "users";
+  /** If set, `rate` is a number of users or a multiple of the test's load, and `achievedRate` is in requests per second. */
+  readonly unit?: Unit;
   readonly run: string;
   /** The iterations per second that were started. */
   readonly achievedRate: number;
   readonly requests: number;
   readonly requestsPerSecond: number;
+  /** The busiest endpoints by name. `p95` is in milliseconds. */
+  readonly endpoints?: Readonly<Record<string, { requests: number; failed: number; p95: number }>>;
   /** More agents than this would have no VUs to run. */
   readonly maxAgents?: number;
   /** Requests without a response count as failed. */
@@ -72,9 +77,11 @@ export interface Step extends Tried, Pick<Summary, "observed"> {
 export interface Breakpoint extends Bounds {
   readonly schema: "loadswarm.breakpoint/1";
   readonly plan: string;
-  /** If set, `sustainedRate`, `firstFailingRate` and `maxRate` are numbers of users. */
-  readonly unit?: "users";
-  /** Null if the search was interrupted before any step failed. */
+  readonly label?: string;
+  /** The unit of `sustainedRate`, `firstFailingRate`, `range` and `maxRate`. */
+  readonly unit?: Unit;
+  readonly endedBy?: Ending;
+  /** Null if the search was interrupted, or had used up its steps, before any failed. */
   readonly limitedBy: "target" | "generator" | "max-vus" | "max-rate" | null;
   /** True if both rates gave their result twice, and neither another step nor a busy machine casts doubt on them. */
   readonly confirmed: boolean;
@@ -86,7 +93,7 @@ export interface Breakpoint extends Bounds {
   /** The series of `--observe` that changed at `firstFailingRate` by more than the load did. */
   readonly moved?: readonly MovedSeries[];
   readonly maxRate: number;
-  /** Names the ceiling of the swarm, if `maxRate` is that. */
+  /** Names the swarm's ceiling or the flag that has set `maxRate`, unless that is the usual flag of the unit. */
   readonly ceiling?: string;
   /** Estimates how many agents of the current size could send `maxRate`. Set if the generator was the limit. */
   readonly agentsNeeded?: number;
@@ -94,24 +101,31 @@ export interface Breakpoint extends Bounds {
   readonly steps: readonly Step[];
 }
 
-export function stepOf(summary: Summary, rate: number, durationMs: number, isUsers = false): Step {
+const secondsOf = (summary: Summary, durationMs: number): number => Math.min(loadSeconds(summary), durationMs / 1000);
+
+export function startedPerSecond(summary: Summary, durationMs: number): number {
+  const seconds = secondsOf(summary, durationMs);
+  return seconds > 0 ? (summary.iterations.started - (summary.warmUp?.iterations ?? 0)) / seconds : 0;
+}
+
+export function stepOf(summary: Summary, rate: number, durationMs: number, unit?: Unit): Step {
   const { total, failed, unanswered } = summary.requests;
   const requests = total + unanswered;
   const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
-  const seconds = Math.min(loadSeconds(summary), durationMs / 1000);
-  const started = summary.iterations.started - (summary.warmUp?.iterations ?? 0);
-  const achievedRate = seconds > 0 ? (isUsers ? total : started) / seconds : 0;
+  const seconds = secondsOf(summary, durationMs);
+  const achievedRate = unit === undefined ? startedPerSecond(summary, durationMs) : seconds > 0 ? total / seconds : 0;
   const durations = durationsOfRun(summary);
   const failure = failureOf(summary, failedFraction);
   return {
     rate,
-    ...(isUsers && { unit: "users" }),
+    ...(unit && { unit }),
     passed: failure === null,
     ...failure,
     achievedRate,
     servedRate: achievedRate * (1 - failedFraction),
     requests,
     requestsPerSecond: seconds > 0 ? requests / seconds : 0,
+    endpoints: busiestOf(summary),
     ...(sharedPauses(summary) > 0 && { sharedPauses: sharedPauses(summary) }),
     ...(Number.isFinite(maxUsefulAgents(summary)) && { maxAgents: maxUsefulAgents(summary) }),
     failedFraction,
@@ -121,6 +135,15 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
     agents: peakAgents(summary),
     run: summary.run,
   };
+}
+
+function busiestOf(summary: Summary): NonNullable<Step["endpoints"]> {
+  const rows = Object.entries(endpointsOf(summary)).sort(([, a], [, b]) => b.requests - a.requests);
+  return Object.fromEntries(
+    rows
+      .slice(0, MAX_ENDPOINTS)
+      .map(([name, { requests, failed, duration }]) => [name, { requests, failed, p95: duration["p(95)"] }]),
+  );
 }
 
 /**
@@ -255,10 +278,11 @@ export function firstFailingOf(steps: readonly Step[], { firstFailingRate }: Bou
   return steps.find((step) => !step.passed && step.rate === firstFailingRate && !ignored.includes(step));
 }
 
-export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, isPartial: boolean): Breakpoint {
+export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, endedBy: Ending): Breakpoint {
+  const isPartial = endedBy === "interrupted" || endedBy === "error";
   const bounds = boundsOf(steps);
   const failing = firstFailingOf(steps, bounds);
-  const limitedBy = failing?.limitedBy ?? (isPartial ? null : "max-rate");
+  const limitedBy = failing?.limitedBy ?? (endedBy === "max-load" ? "max-rate" : null);
   const unit = steps[0]?.unit;
   const capacity = bounds.sustainedRate || (unit === undefined ? (failing?.achievedRate ?? 0) : 0);
   const needed =
@@ -271,6 +295,7 @@ export function breakpointOf(plan: string, steps: readonly Step[], maxRate: numb
     ...(unit && { unit }),
     ...bounds,
     limitedBy,
+    endedBy,
     confirmed: isConfirmed(steps, bounds),
     range: limitRangeOf(steps),
     requestsPerSecond: steps.findLast(({ rate }) => rate === bounds.sustainedRate)?.requestsPerSecond ?? 0,
