@@ -26,8 +26,9 @@ function journeyOf(random, name, hasRate) {
     const scenario = { executor: `${isRamp ? "ramping" : "constant"}-arrival-rate`, ...load, lateLimit: "10s", flow };
     return { name, scenario, rate: level, users: 0, perSecond: level * flow.length };
   }
-  // These pauses divide a step, so that a user's last iteration does not count for more than its time.
-  const thinkMs = random.pick([500, 1000, 2000]);
+  // These pauses divide a step, so that a user's last iteration does not count for more than its time. With shorter
+  // ones, a busy machine would cost the user an iteration.
+  const thinkMs = random.pick([1000, 2000]);
   const load = isRamp ? { executor: "ramping-vus", stages } : { executor: "constant-vus", vus: level, duration: "1m" };
   const scenario = { ...load, flow: [...flow, { think: `${thinkMs}ms` }] };
   return { name, scenario, rate: 0, users: level, perSecond: (1000 * level * flow.length) / thinkMs };
@@ -39,7 +40,7 @@ function mixOf(seed) {
   const hasRate = (i) => (kind === "both" ? i === 0 || (i > 1 && random.next() < 0.5) : kind === "rates");
   const journeys = Array.from({ length: random.integer(2, 4) }, (_, i) => journeyOf(random, `j${i}`, hasRate(i)));
   const [rate, users, perSecond] = ["rate", "users", "perSecond"].map((key) => sum(journeys.map((one) => one[key])));
-  const capacity = perSecond * (1.1 + 3 * random.next());
+  const capacity = Math.ceil(STEP_SECONDS * perSecond * (1.1 + 3 * random.next())) / STEP_SECONDS;
   return { kind, journeys, rate, perSecond, capacity, load: { both: 1, users, rates: rate }[kind] };
 }
 
@@ -55,12 +56,9 @@ async function judge(seed, timed) {
   const scenarios = Object.fromEntries(journeys.map(({ name, scenario }) => [name, scenario]));
   const defaults = { headers: { "X-Run": "{{ run }}" } };
   writeFileSync(file, JSON.stringify({ name: "mix", target: target.url, defaults, scenarios }));
-  const flags = [
-    ...(kind === "rates" ? ["--rate", `${rate}`] : []),
-    ...["--max-rate", `${Math.ceil(8 * perSecond + 50)}`, "--step-duration", `${STEP_SECONDS}s`],
-    ...["--recovery", "0s", "--workers", "1", "--json"],
-  ];
-  const { code, stdout, stderr } = await loadswarm("breakpoint", file, ...flags);
+  const bounds = [...(kind === "rates" ? ["--rate", `${rate}`] : []), "--max-rate", `${Math.ceil(8 * perSecond + 50)}`];
+  const timing = ["--step-duration", `${STEP_SECONDS}s`, "--recovery", "0s", "--workers", "1"];
+  const { code, stdout, stderr } = await loadswarm("breakpoint", file, ...bounds, ...timing, "--json");
   timed(() => assert.equal(code, 0, stderr));
   const { steps, range, unit, limitedBy } = JSON.parse(stdout);
   timed(() => {
