@@ -123,9 +123,9 @@ const BY_REQUEST: readonly Column[] = [
 ];
 
 const ofBoth = (of: (side: Side) => string): string =>
-  SIDES.map((side) => `max by(side, run_id, state, result, headline) (${withLabel(of(side), "side", side)})`).join(
-    " or ",
-  );
+  SIDES.map(
+    (side) => `max by(side, run_id, label, state, result, headline) (${withLabel(of(side), "side", side)})`,
+  ).join(" or ");
 const started = (side: Side): string =>
   `1000 * \${${side}_began} + 0 * max by(run_id) ${startsOf(new Reports(RUN_IDS[side]))}`;
 const NO_BASE = withLabel(
@@ -136,6 +136,7 @@ const NO_BASE = withLabel(
 
 const BOTH: readonly Column[] = [
   { name: "side", label: "side", widthPx: 70 },
+  { name: "label", label: "label", widthPx: 130 },
   { name: "id", label: "run_id", widthPx: 240 },
   { name: "started", expr: ofBoth(started), unit: "dateTimeAsIso", widthPx: 160 },
   { name: "state", label: "state", mappings: STATES, widthPx: 100 },

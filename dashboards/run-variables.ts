@@ -24,11 +24,12 @@ export const endsOf = (runs: Reports): string => `(${runs.time("to")} or ${unrep
 
 /** Has a series for each id of a run, whose label `text` says when it started and how it went. */
 function menuOfRuns(): string {
-  const times = `${ALL.time("from")} + on(${KEY}) group_left(test, verdict) 0 * ${ALL.listed}`;
+  const times = `${ALL.time("from")} + on(${KEY}) group_left(test, label, verdict) 0 * ${ALL.listed}`;
   const latest = `topk by(run_id) (1, ${times} <= time()) or on(run_id) bottomk by(run_id) (1, ${times})`;
   const dated = withMatch(latest, "when", "$1 $2 UTC", "start", "....-(.....)T(........).*");
+  const labelled = withMatch(dated, "test", "$1", "label", "(.+)");
   // A run that has not started has no time, so its id tells it from the others.
-  const named = withJoined(withMatch(dated, "test", "", "start", ""), "text", " ", "test", "when", "verdict");
+  const named = withJoined(withMatch(labelled, "test", "", "start", ""), "text", " ", "test", "when", "verdict");
   // Such runs also come last, so that a queue does not displace the run that is going on.
   const ranked = `${named} and on(${KEY}) ${ALL.time("start")} or 0 * ${named}`;
   return `max by(run_id, text) (${ranked}) or on(run_id) ${unreportedStarts(ALL)}`;
@@ -41,7 +42,7 @@ function menuOfRuns(): string {
 export function runMenu(name: string, label: string, first = ""): Variable {
   const runs = `sort_desc(${first && `${first} or `}${menuOfRuns()})`;
   return queryVariable(name, label, `query_result(${runs})`)
-    .regex('/run_id="(?<value>[^"]+)"(?:, ?text="(?<text>[^" ][^"]*)")?/')
+    .regex('/run_id="(?<value>[^"]+)"(?:, ?text="(?<text>[^" ].*|".+)"\\} )?/')
     .sort(VariableSort.Disabled)
     .refresh(VariableRefresh.OnDashboardLoad);
 }

@@ -33,13 +33,14 @@ const linkTo = (uid: string, title: string): Column["link"] & {} => ({
 });
 
 const WITHOUT_REPORT = withLabel(unreportedTests(RUNS), "headline", "the agents have pushed no verdict");
-const DESCRIBED = `max by(${KEY}, test, owner, state, result, headline) (${RUNS.described} or ${WITHOUT_REPORT})`;
+const DESCRIBED = `max by(${KEY}, test, label, owner, state, result, headline) (${RUNS.described} or ${WITHOUT_REPORT})`;
 const TIME = { unit: "none", decimals: 0, isHidden: true };
 
 const COLUMNS: readonly Column[] = [
   { name: "test", label: "test", widthPx: 130, link: linkTo("loadswarm-run", "Open this run") },
-  { name: "run", label: "run_id", widthPx: 230, link: linkTo("loadswarm-run", "Open this run") },
-  { name: "owner", label: "owner", widthPx: 130 },
+  { name: "label", label: "label", widthPx: 100 },
+  { name: "run", label: "run_id", widthPx: 200, link: linkTo("loadswarm-run", "Open this run") },
+  { name: "owner", label: "owner", widthPx: 120 },
   { name: "revision", expr: DESCRIBED, isHidden: true },
   {
     name: "started",

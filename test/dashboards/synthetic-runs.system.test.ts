@@ -72,7 +72,7 @@ describe("the dashboards' queries", { skip }, () => {
     const revision = verdict === "" ? baseS + toS : ENDED_REVISION;
     const times = { from: (startS ?? 0) - 5, to: toS, ...(startS !== null && { start: startS }) };
     return [
-      reading(P.info, revision, ...key, name, "", verdict === "" ? state : "finished", verdict, verdict && tone),
+      reading(P.info, revision, ...key, name, "", "", verdict === "" ? state : "finished", verdict, verdict && tone),
       ...Object.entries(times).map(([edge, atS]) => reading(P.time, baseS + atS, ...key, edge)),
       reading(P.load, 1, ...key),
     ];

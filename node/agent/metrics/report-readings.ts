@@ -13,6 +13,7 @@ import { durationsOfRun, measuredText } from "../../summary/metrics.ts";
 import { currentPeriod, periodLabel, periodsOf, periodText } from "../../summary/periods.ts";
 import { waitingText } from "../../summary/queued.ts";
 import { SIDES } from "../../summary/rendering/happened.ts";
+import { testName } from "../../summary/run-name.ts";
 import { hasEnded, isFailing, kindText, lacksData, stateText } from "../../summary/state.ts";
 
 /** Each of these takes a series, or three for a period. Crossed thresholds and the most serious periods are kept. */
@@ -64,7 +65,17 @@ export function waitingReadings({ spec, control }: RunRecord, waiting: Waiting, 
       : NO_QUORUM;
   const reading = readerOf(spec.id, "");
   return [
-    reading(M.info, liveRevision(moment), spec.plan.name, ownerOf(control).owner ?? "", state, "", "", headline),
+    reading(
+      M.info,
+      liveRevision(moment),
+      spec.plan.name,
+      spec.plan.label ?? "",
+      ownerOf(control).owner ?? "",
+      state,
+      "",
+      "",
+      headline,
+    ),
     reading(M.time, spec.publishedAtMs / 1000, "from"),
     reading(M.time, nextReportByMs(moment) / 1000, "to"),
   ];
@@ -77,7 +88,15 @@ export function reportReadings(record: RunRecord, summary: Summary, moment: Mome
   const range = grafanaRangeOf(summary, moment.pushMs);
   const ofGenerator = startedAt === null ? "" : generator.verdict;
   const head = [
-    reading(M.info, revision, summary.plan, summary.owner ?? "", ...statusOf(summary), ofGenerator),
+    reading(
+      M.info,
+      revision,
+      testName(summary),
+      summary.label ?? "",
+      summary.owner ?? "",
+      ...statusOf(summary),
+      ofGenerator,
+    ),
     reading(M.time, (range?.fromMs ?? record.spec.publishedAtMs) / 1000, "from"),
     reading(M.time, (range?.toMs ?? nextReportByMs(moment)) / 1000, "to"),
   ];

@@ -56,6 +56,8 @@ export interface Step extends Tried, Pick<Summary, "observed"> {
   readonly requestsPerSecond: number;
   /** The busiest endpoints by name. `p95` is in milliseconds. */
   readonly endpoints?: Readonly<Record<string, { requests: number; failed: number; p95: number }>>;
+  /** A chart of the search draws these. */
+  readonly thresholds?: readonly { metric: string; expression: string }[];
   /** More agents than this would have no VUs to run. */
   readonly maxAgents?: number;
   /** Requests without a response count as failed. */
@@ -126,6 +128,7 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, unit?
     requests,
     requestsPerSecond: seconds > 0 ? requests / seconds : 0,
     endpoints: busiestOf(summary),
+    thresholds: summary.thresholds.map(({ metric, expression }) => ({ metric, expression })),
     ...(sharedPauses(summary) > 0 && { sharedPauses: sharedPauses(summary) }),
     ...(Number.isFinite(maxUsefulAgents(summary)) && { maxAgents: maxUsefulAgents(summary) }),
     failedFraction,

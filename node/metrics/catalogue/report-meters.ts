@@ -16,7 +16,7 @@ export const ENDED_REVISION = 1e12;
 export const REPORT_METERS = {
   info: gauge(
     "report_info",
-    [...REPORT, "test", "owner", "state", "verdict", "tone", "headline", "generator"],
+    [...REPORT, "test", "label", "owner", "state", "verdict", "tone", "headline", "generator"],
     "A run's state and verdict; the series with the highest value is the current one",
   ),
   threshold: gauge(

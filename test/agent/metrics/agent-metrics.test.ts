@@ -257,7 +257,7 @@ it("a run that never reached this agent's threads is reported, and a command's v
   members = 1;
   records.set("r-1", record("m1", START, 1));
   for (const state of ["scheduled", "aborted"]) metrics.event({ type: "run", atMs: START, run: "r-1", state });
-  const verdicts = () => named("loadswarm_report_info").map(({ labels }) => labels.slice(4, 6));
+  const verdicts = () => named("loadswarm_report_info").map(({ labels }) => labels.slice(5, 7));
   metrics.read();
   await Promise.resolve();
   assert.deepEqual(verdicts(), [["running", ""]]);

@@ -80,7 +80,9 @@ test("a Job's failed night has one verdict on every agent, also after all have r
   assert.match(metrics, RegExp(`^loadswarm_baseline_ok{run_id="${run}"} 0$`, "m"));
   // The successor of a killed pod follows the same run.
   const stored = { ...failed.summary.outcome, byCommand: true };
-  assert.deepEqual((await night(before[1], "second")).summary.outcome, stored);
+  const { headline, findings, ...joined } = (await night(before[1], "second")).summary.outcome;
+  assert.deepEqual({ ...joined, headline: stored.headline, findings: findings.slice(0, -1) }, stored);
+  assert.ok(headline.startsWith(stored.headline) && findings.at(-1).topic === "joined", headline);
   for (const agent of before) agent.kill();
 
   // One copy of the comparison is damaged, and the other replaces it.
