@@ -1,10 +1,14 @@
 // Defines the first screen of the swarm health dashboard, which shows whether every agent is doing its share.
 
 import { MappingType, type ValueMapping } from "@grafana/grafana-foundation-sdk/dashboard";
+import { lastIn } from "./counts.ts";
+import { repeatingVariable } from "./custom-metrics.ts";
 import type { Row } from "./frame.ts";
 import { latest, line, number, STALE_AFTER, states, W, WHOLE_RANGE } from "./panels.ts";
+import { F } from "./run-queries.ts";
 import { generatorTile } from "./run-verdict.ts";
 import { labelColumns, rows } from "./tables.ts";
+import type { Variable } from "./variables.ts";
 
 /** An agent's states, from the least to the most serious. A load thread's verdict counts on from `sending`. */
 const STATES = {
@@ -31,7 +35,18 @@ const MAX_BARS = 10;
 
 const byAgent = (expr: string): string => `max by(instance) (${expr})`;
 const INFO = "loadswarm_agent_info";
-const SEEN = byAgent(`last_over_time(${INFO}${WHOLE_RANGE})`);
+const VIEWS = "loadswarm_swarm_view_id";
+
+/** Lists the swarms of the run's agents, or all if the run lies outside the time range. Others may share the Prometheus. */
+export function swarmVariable(): Variable {
+  const all = `max by(instance, swarm) (${lastIn(VIEWS)})`;
+  const own = `count by(swarm) (${all} and on(instance) ${lastIn(`loadswarm_run_info{${F}}`)})`;
+  return repeatingVariable("swarm", `query_result(${own} or on() count by(swarm) (${all}))`).regex('/swarm="(\\w+)"/');
+}
+
+/** Agents before 0.11 do not name their swarm. */
+const SEEN = `group by(instance) (last_over_time(${VIEWS}{swarm=~"\${swarm:regex}|"}${WHOLE_RANGE}))`;
+export const ofSwarm = (series: string): string => `(${series} and on(instance) ${SEEN})`;
 const UP = byAgent(latest(INFO));
 /**
  * An agent that leaves marks its series as stale. Without that mark, Prometheus returns the last value for five
@@ -45,7 +60,7 @@ const withoutQuorum = (window: string): string =>
 const verdict = (window: string): string => byAgent(`max_over_time(loadswarm_agent_generator_verdict${window})`);
 
 const increaseOf = (series: string): string => `sum by(instance) (increase(${series}${WHOLE_RANGE}))`;
-const STARTED = increaseOf("loadswarm_agent_iterations_total");
+const STARTED = ofSwarm(increaseOf("loadswarm_agent_iterations_total"));
 /** The other reasons are limits of the test, which no agent could have done better with. */
 const MISSED = increaseOf(`loadswarm_agent_iterations_dropped_total{reason=~"late|no_connection|refused_target"}`);
 const SENT = `(${STARTED} / (${STARTED} + (${MISSED} or 0 * ${STARTED})))`;
@@ -54,7 +69,7 @@ const MIN_SENT = 0.99;
 /** A thread's verdict covers only the second before each push, so `behind` can add what the counters show. */
 const stateOf = (silent: string, window: string, behind = ""): string =>
   `${codeOf("silent")} * ${silent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${behind}${codeOf("sending")} + ${verdict(window)}`;
-const WORST = `(${stateOf(WAS_SILENT, WHOLE_RANGE, `${codeOf("overloaded")} * (${SENT} < bool ${MIN_SENT} > 0) or `)} or 0 * ${SEEN})`;
+const WORST = `((${stateOf(WAS_SILENT, WHOLE_RANGE, `${codeOf("overloaded")} * (${SENT} < bool ${MIN_SENT} > 0) or `)}) and ${SEEN} or 0 * ${SEEN})`;
 const GONE = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ end())`)} and on() count(last_over_time(${INFO}[${STALE_AFTER}] @ end())))`;
 const NEW = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ start())`)})`;
 const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
@@ -62,12 +77,15 @@ const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
 const agentCount = (id: number, title: string, description: string, agents: string) =>
   number({ id, title, description, unit: "locale", limits: [[1, "red"]] }, `count(${agents}) or 0 * count(${SEEN})`);
 
-const RATES = `sum by(instance) (rate(loadswarm_agent_iterations_total${W}))`;
+const RATES = ofSwarm(`sum by(instance) (rate(loadswarm_agent_iterations_total${W}))`);
 
 export const AGENT_SHARES: Row = {
   id: 1,
   panels: [
-    number({ title: "Agents", description: "Agents that pushed in the time range.", unit: "locale" }, `count(${SEEN})`),
+    number(
+      { title: "Agents", description: "Agents of the run's swarm that pushed in the time range.", unit: "locale" },
+      `count(${SEEN})`,
+    ),
     agentCount(
       40,
       "Went silent",
@@ -78,7 +96,7 @@ export const AGENT_SHARES: Row = {
       101,
       "Lost quorum",
       "Agents that could not reach a majority at some time. They then send no load, unless the plan has onMinority: hold.",
-      withoutQuorum(WHOLE_RANGE),
+      ofSwarm(withoutQuorum(WHOLE_RANGE)),
     ),
     agentCount(
       41,
@@ -151,7 +169,7 @@ export const AGENT_SHARES: Row = {
       },
       {
         name: "peak busy",
-        expr: byAgent("max_over_time(loadswarm_agent_load_thread_utilization_ratio[$__range])"),
+        expr: ofSwarm(byAgent("max_over_time(loadswarm_agent_load_thread_utilization_ratio[$__range])")),
         unit: "percentunit",
         decimals: 0,
       },

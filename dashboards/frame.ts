@@ -98,7 +98,7 @@ export function dashboardOf(description: Description): Dashboard {
     .refresh(refresh)
     .links(isOfOneRun ? linksFrom(uid, hasTimeRange) : [])
     .withVariable(datasourceVariable());
-  const variables = [...(isGraphed ? intervalVariables() : []), ...(isOfOneRun ? runVariables() : [])];
+  const variables = [...(isOfOneRun ? runVariables() : []), ...(isGraphed ? intervalVariables() : [])];
   for (const variable of [...variables, ...description.variables]) builder.withVariable(variable);
   if (isGraphed)
     builder

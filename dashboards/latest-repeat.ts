@@ -4,15 +4,21 @@
 const OVER_RANGE = /\b(?:rate|increase)\([\w${}]+?\{(run_id=~?"[^"]*")[^()]*\}\[\$__range\](?: @ end\(\))?\)/g;
 
 /**
- * Leaves out the agents that had an earlier repeat in `window` than the latest one in `range`. Those of a release that
+ * Leaves out the agents that had another repeat in `window` than the last one in `range` that was published by `began`. Those of a release that
  * pushes no time of publication stay. A hidden variable spares Prometheus this work if the run was not repeated.
  */
-export function ofLatestRepeat(series: string, run: string, range = "[$__range]", window = range): string {
+export function ofLatestRepeat(
+  series: string,
+  run: string,
+  range = "[$__range]",
+  window = range,
+  began = "${run_began}",
+): string {
   const published = (over: string): string => `last_over_time(\${repeats}_run_publish_time_seconds{${run}}${over})`;
-  return `(${series} unless on(run_id, instance) (${published(window)} < on(run_id) group_left max by(run_id) (${published(range)})))`;
+  return `(${series} unless on(run_id, instance) (${published(window)} != on(run_id) group_left max by(run_id) (${published(range)} < ${began} + 1)))`;
 }
 
-/** Restricts every rate over the whole time range to the latest repeat. */
+/** Restricts every rate over the whole time range to the chosen repeat. */
 export const withRatesOfLatestRepeat = (expr: string): string =>
   expr.replace(OVER_RANGE, (series: string, run: string) =>
     ofLatestRepeat(series, run, series.slice(series.indexOf("[$__range]"), -1)),

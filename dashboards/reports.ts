@@ -55,9 +55,15 @@ export class Reports {
 
   /** Is `current` without what a run has reported before its start, unless nothing has followed that. */
   get listed(): string {
-    const ends = (more: string): string =>
-      `max by(${KEY}) (max_over_time(${this.select("loadswarm_report_time_seconds", `edge="to"${more}`)}))`;
-    return `(${this.current} and on(${KEY}) (${ends(`,start!=""`)} or topk by(run_id) (1, ${ends("")})))`;
+    const highest = (metric: string, more: string): string =>
+      `max by(run_id) (max_over_time(${this.select(metric, more)}))`;
+    // The revision of a waiting run is the time of its report.
+    const superseded = `${highest("loadswarm_report_info", `start=""`)} <= ${highest("loadswarm_report_time_seconds", `edge="to",start!=""`)}`;
+    return `(${this.current} unless on(${KEY}) (${superseded}))`;
+  }
+
+  get ended(): string {
+    return `(${this.current} >= ${ENDED_REVISION})`;
   }
 
   /** Has the runs that have not ended, and whose next report is not overdue at the end of the time range. */

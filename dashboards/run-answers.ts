@@ -2,11 +2,10 @@
 // time and the failures. The details of those follow.
 
 import { LineInterpolation } from "@grafana/grafana-foundation-sdk/common";
-import { BEFORE_RANGE, lastBefore } from "./counts.ts";
 import type { Row } from "./frame.ts";
-import { ofLatestRepeat } from "./latest-repeat.ts";
 import { FAILURE_LIMITS, latest, line, number, plannedRate, stacked, W } from "./panels.ts";
-import { withMatch } from "./promql.ts";
+import { equals, withMatch } from "./promql.ts";
+import { KEY, REPORT } from "./reports.ts";
 import {
   DROPPED,
   DURATION,
@@ -23,28 +22,36 @@ import {
   total,
 } from "./run-queries.ts";
 import { VERDICT_PANELS, WHAT_HAPPENED } from "./run-verdict.ts";
+import { choice, type Variable } from "./variables.ts";
 
-const GRAPH = { width: 8, height: 7 };
+const GRAPH = { width: 8, height: 7, noValue: "Nothing in this time range. Whole run shows the run's own." };
 const RUN_INFO = `loadswarm_run_info{${F}}`;
 
-/** Has a result if the run began before the range, so that the totals of its summary do not apply. */
-const BEGAN_EARLIER = ofLatestRepeat(`${lastBefore(`${REQUESTS}{${F}}`)} > 0`, F, "[$__range]", BEFORE_RANGE);
+/** The summary's figures are exact, and have a killed agent's last seconds. No filter matches their series. */
+const ofSummary = (name: string, more: string, labels: string): string =>
+  `sum(${REPORT.figure(name, [REQUEST.slice(1), more].filter(Boolean).join(","), labels)}) and on() ${equals("covers", "run")}`;
 
-/** The summary's count comes first, because the agents' sum lacks a killed agent's last seconds. No filter matches it. */
-function requests(more = ""): string {
-  const final = ofLatestRepeat(`max_over_time(loadswarm_swarm_final_requests{${F}${REQUEST}${more}}[$__range])`, F);
-  return `(sum(max by(outcome) ${final}) unless on() ${BEGAN_EARLIER} or ${total(REQUESTS, REQUEST + more)})`;
-}
+/** Says whether the time range covers the whole of a run that has ended. */
+export const coversVariable = (): Variable =>
+  choice(
+    "covers",
+    `${REPORT.time("start")} >= \${__from} / 1000 and ${REPORT.time("to")} <= time() + \${stale_seconds} and on(${KEY}) ${REPORT.ended}`,
+    "run",
+    "part",
+  );
+
+const requests = (more = ""): string =>
+  `(${ofSummary("requests", more.slice(1), "outcome")} or ${total(REQUESTS, REQUEST + more)})`;
 
 const percentile = (id: number, percent: number) =>
   number(
     {
       id,
       title: `p${percent}`,
-      description: `${percent} % of the requests in the time range were faster than this.`,
+      description: `${percent} % of the requests in the time range were faster than this. For a whole run, it is the figure of the summary.`,
       unit: "s",
     },
-    `histogram_quantile(${percent / 100}, sum(rate(${DURATION}{${F}${REQUEST}}[$__range])))`,
+    `${ofSummary("duration_seconds", `quantile="${percent / 100}"`, "")} or histogram_quantile(${percent / 100}, sum(rate(${DURATION}{${F}${REQUEST}}[$__range])))`,
   );
 
 /** Shows 0 only if the run has started iterations in the time range. */
@@ -81,7 +88,7 @@ export const FIRST_SCREEN: Row = {
         id: 2,
         title: "Requests",
         description:
-          "Requests that ended in the time range. If that covers the whole run, this is the count of its summary, plus any warm-up.",
+          "Requests that ended in the time range. If that covers the whole run, this is the count of its summary.",
         unit: "locale",
       },
       requests(),

@@ -2,13 +2,14 @@
 // Its queries name the times of the runs themselves, so it needs no time range.
 
 import { dashboardOf } from "./frame.ts";
+import { ofLatestRepeat } from "./latest-repeat.ts";
 import { FAILURE_LIMITS, overElapsedTime } from "./panels.ts";
 import { equals, withLabel } from "./promql.ts";
 import { REPORT, Reports } from "./reports.ts";
 import { FAILED } from "./run-queries.ts";
 import { endsOf, lastUpTo, runMenu, startsOf, WITH_CHOSEN_ID } from "./run-variables.ts";
 import { type Column, labelColumns, rows } from "./tables.ts";
-import { choice, hiddenLabel, hiddenNumber, type Variable } from "./variables.ts";
+import { choice, hiddenLabel, hiddenNumber, pushIntervalsOf, type Variable } from "./variables.ts";
 import { STATES, VERDICTS } from "./verdict-colours.ts";
 
 /** The names of a side's hidden variables begin with its name. */
@@ -44,7 +45,8 @@ function timeVariables(side: Side): Variable[] {
   const began = `\${${side}_began}`;
   const isMerged = `last_over_time(loadswarm_swarm_requests_total{${RUN_IDS[side]}}${whole(side)})`;
   return [
-    hiddenNumber(`${side}_began`, `floor(${own(startsOf(withId))} or vector(time()))`, 0),
+    // Every dashboard has the variable run_began.
+    ...(side === "run" ? [] : [hiddenNumber("base_began", `floor(${own(startsOf(withId))} or vector(time()))`, 0)]),
     hiddenNumber(`${side}_ended`, `ceil(${own(endsOf(withId))} or vector(${began} + 1))`, 1),
     hiddenNumber(`${side}_seconds`, `vector(\${${side}_ended} - ${began} + 1)`, 1),
     choice(`${side}_named`, isMerged, "none", "loadswarm"),
@@ -53,9 +55,7 @@ function timeVariables(side: Side): Variable[] {
 }
 
 const longer = (a: string, b: string): string => `clamp_min(vector(${a}), ${b})`;
-const pushSeconds = SIDES.map(
-  (side) => `last_over_time(loadswarm_remote_write_interval_seconds[5m] @ \${${side}_ended})`,
-);
+const pushSeconds = SIDES.map((side) => `${pushIntervalsOf(REPORTS[side], RUN_IDS[side], whole(side))}`);
 const GRID: readonly Variable[] = [
   hiddenNumber("seconds", longer("${run_seconds}", "${base_seconds}"), 1),
   hiddenNumber("until", "vector(${run_began} + ${seconds})", 1),
@@ -85,7 +85,13 @@ const quantile = (q: number) => (side: Side) =>
 const requestRate = (side: Side, more = ""): string => rate(side, "loadswarm_agent_requests_total", more);
 
 function count(side: Side, more = ""): string {
-  const series = (name: string): string => `max_over_time(${name}{${RUN_IDS[side]},request!=""${more}}${whole(side)})`;
+  const series = (name: string): string => {
+    const counts = `max_over_time(${name}{${RUN_IDS[side]},request!=""${more}}${whole(side)})`;
+    return ofLatestRepeat(counts, RUN_IDS[side], whole(side), whole(side), `\${${side}_began}`).replaceAll(
+      "${repeats}",
+      "loadswarm",
+    );
+  };
   const merged = `sum by(request) (max by(request, outcome) (${series("loadswarm_swarm_requests_total")}))`;
   return `(sum by(request) (${series(`\${${side}_named}_requests_total`)}) or ${merged})`;
 }
@@ -182,7 +188,8 @@ export const runComparison = () =>
             {
               id: 7,
               title: "By request",
-              description: "Each request over both whole runs, the largest rise of the p95 first.",
+              description:
+                "Each request over both whole runs, the largest rise of the p95 first. The counts include a warm-up.",
               height: 9,
               sortBy: "change",
             },

@@ -5,7 +5,7 @@ import { dashboardOf, type Row } from "./frame.ts";
 import { heat, latest, line, stacked, topGauges, topTen, W, WHOLE_RANGE } from "./panels.ts";
 import { equals, withMatch } from "./promql.ts";
 import { REQUEST_COLUMNS } from "./request-columns.ts";
-import { FAILURES_AND_AGENTS, FIRST_SCREEN } from "./run-answers.ts";
+import { coversVariable, FAILURES_AND_AGENTS, FIRST_SCREEN } from "./run-answers.ts";
 import { CHECKS, FAILURES } from "./run-failures.ts";
 import { DROPPED, DURATION, F, NAMED_DURATION, perSecond, REQUEST, SCENARIO } from "./run-queries.ts";
 import { filterVariables } from "./run-variables.ts";
@@ -255,6 +255,7 @@ export const runOverview = () =>
     histogramPoints: 90,
     variables: [
       ...filterVariables(),
+      coversVariable(),
       sharpRateVariable(),
       totalsVariable(),
       namedVariable(),

@@ -57,7 +57,17 @@ export function runVariables(): Variable[] {
   return [
     unreportedVariable(ALL),
     runMenu("run_id", "Run"),
-    hiddenLabel("start", "start", lastUpTo(froms, "time()")),
+    // The range of a link may reach into the next repeat, so the run whose own range begins there comes first.
+    hiddenLabel(
+      "start",
+      "start",
+      `topk(1, abs(${froms} - \${__from} / 1000) < 1) or on() ${lastUpTo(froms, "time()")}`,
+    ),
+    hiddenNumber(
+      "run_began",
+      `floor(max(${REPORT.time("start")} or ${unreportedStarts(WITH_CHOSEN_ID)}) or vector(time()))`,
+      0,
+    ),
     hiddenNumber("run_from", `${from} or vector(\${__from})`, 0),
     hiddenLabel("run_to", "to", `${now} or on() ${ended} or on() ${withLabel("vector(0)", "to", "now")}`),
   ];

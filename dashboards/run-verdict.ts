@@ -1,6 +1,5 @@
 // Defines the panels that repeat a run's summary. They cover the whole run, whatever the time range and the filters.
 
-import { ENDED_REVISION } from "../node/metrics/catalogue/report-meters.ts";
 import { number, word } from "./panels.ts";
 import { withJoined, withLabel, withMatch } from "./promql.ts";
 import { KEY, REPORT } from "./reports.ts";
@@ -38,8 +37,7 @@ function thresholds(results: string, rank: number): string {
 }
 
 /** A figure of a run that is no longer reported would look like its result. */
-const whileKnown = (figure: string): string =>
-  `max(${figure} and on(${KEY}) (${REPORT.current} >= ${ENDED_REVISION} or ${REPORT.live}))`;
+const whileKnown = (figure: string): string => `max(${figure} and on(${KEY}) (${REPORT.ended} or ${REPORT.live}))`;
 
 export const generatorTile = (id: number) =>
   word(

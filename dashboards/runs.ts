@@ -32,15 +32,15 @@ const linkTo = (uid: string, title: string): Column["link"] & {} => ({
   url: `/d/${uid}?var-run_id=\${__data.fields.run:percentencode}&from=\${__data.fields.from}&to=\${__data.fields.to}&\${datasource:queryparam}`,
 });
 
-const WITHOUT_REPORT = withLabel(unreportedTests(RUNS), "headline", "the agents have pushed no verdict");
-const DESCRIBED = `max by(${KEY}, test, label, owner, state, result, headline) (${RUNS.described} or ${WITHOUT_REPORT})`;
+const WITHOUT_REPORT = withLabel(unreportedTests(RUNS), "state", "not reported");
+const DESCRIBED = `max by(${KEY}, test, label, owner, state, result) (${RUNS.described} or ${WITHOUT_REPORT})`;
 const TIME = { unit: "none", decimals: 0, isHidden: true };
 
 const COLUMNS: readonly Column[] = [
-  { name: "test", label: "test", widthPx: 130, link: linkTo("loadswarm-run", "Open this run") },
-  { name: "label", label: "label", widthPx: 100 },
-  { name: "run", label: "run_id", widthPx: 200, link: linkTo("loadswarm-run", "Open this run") },
-  { name: "owner", label: "owner", widthPx: 120 },
+  { name: "test", label: "test", link: linkTo("loadswarm-run", "Open this run") },
+  { name: "label", label: "label" },
+  { name: "run", label: "run_id", widthPx: 240, link: linkTo("loadswarm-run", "Open this run") },
+  { name: "owner", label: "owner" },
   { name: "revision", expr: DESCRIBED, isHidden: true },
   {
     name: "started",
@@ -48,7 +48,7 @@ const COLUMNS: readonly Column[] = [
     unit: "dateTimeAsIso",
     widthPx: 160,
   },
-  { name: "state", label: "state", mappings: STATES, widthPx: 90 },
+  { name: "state", label: "state", mappings: STATES, widthPx: 105 },
   { name: "verdict", label: "result", mappings: VERDICTS, widthPx: 110 },
   { name: "p95", expr: ofEach(RUNS.p95), unit: "s", widthPx: 80 },
   {
@@ -61,7 +61,6 @@ const COLUMNS: readonly Column[] = [
     limits: FAILURE_LIMITS,
     widthPx: 80,
   },
-  { name: "why", label: "headline" },
   {
     name: "base",
     expr: `0 * (${ofEach(RUNS.time("start"), unreportedStarts(RUNS))})`,

@@ -1,12 +1,13 @@
 // Defines the swarm health dashboard, which shows whether each agent sends its share, whether they agree on membership,
 // and whether the generator is the bottleneck.
 
-import { AGENT_SHARES } from "./agent-shares.ts";
+import { AGENT_SHARES, ofSwarm, swarmVariable } from "./agent-shares.ts";
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, number, stacked, topGauges, topRates, W } from "./panels.ts";
 
 const rateBy = (label: string, window = W) => `sum by(${label}) (rate(loadswarm_agent_requests_total${window}))`;
-const HAS_QUORUM = latest("loadswarm_quorum");
+const own = (gauge: string): string => ofSwarm(latest(gauge));
+const HAS_QUORUM = own("loadswarm_quorum");
 
 const MEMBERSHIP: Row = {
   title: "Membership at the end of the time range",
@@ -21,7 +22,7 @@ const MEMBERSHIP: Row = {
         unit: "locale",
         limits: [[2, "red"]],
       },
-      `count(count_values("view", ${latest("loadswarm_swarm_view_id")}))`,
+      `count(count_values("view", ${own("loadswarm_swarm_view_id")}))`,
     ),
     number(
       {
@@ -31,7 +32,7 @@ const MEMBERSHIP: Row = {
         unit: "percentunit",
         decimals: 1,
       },
-      `sum(${latest("loadswarm_swarm_share_ratio")})`,
+      `sum(${own("loadswarm_swarm_share_ratio")})`,
     ),
     number(
       {
@@ -41,7 +42,7 @@ const MEMBERSHIP: Row = {
         unit: "reqps",
         limits: [[1, "red"]],
       },
-      `sum(${latest("loadswarm_unmet_rate")})`,
+      `sum(${own("loadswarm_unmet_rate")})`,
     ),
     number(
       {
@@ -49,7 +50,7 @@ const MEMBERSHIP: Row = {
         description: "The largest difference between an agent's clock and swarm time.",
         unit: "s",
       },
-      `max(abs(${latest("loadswarm_clock_offset_seconds")}))`,
+      `max(abs(${own("loadswarm_clock_offset_seconds")}))`,
     ),
     number(
       {
@@ -58,7 +59,7 @@ const MEMBERSHIP: Row = {
         unit: "s",
         limits: [[5, "red"]],
       },
-      `clamp_min(time() - min(${latest("loadswarm_remote_write_highest_sent_timestamp_seconds")}) - 2 * \${push_seconds}, 0)`,
+      `clamp_min(time() - min(${own("loadswarm_remote_write_highest_sent_timestamp_seconds")}) - 2 * \${push_seconds}, 0)`,
     ),
     number(
       {
@@ -69,7 +70,7 @@ const MEMBERSHIP: Row = {
         unit: "locale",
         limits: [[1, "red"]],
       },
-      `count(${latest("loadswarm_other_swarm_runs")} > 0) or 0 * count(${HAS_QUORUM})`,
+      `count(${own("loadswarm_other_swarm_runs")} > 0) or 0 * count(${HAS_QUORUM})`,
     ),
     line(
       {
@@ -79,8 +80,8 @@ const MEMBERSHIP: Row = {
         description: "The two lines coincide while the agents agree.",
         unit: "locale",
       },
-      { expr: `min(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "fewest" },
-      { expr: `max(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "most" },
+      { expr: `min(sum by(instance) (${own("loadswarm_swarm_members")}))`, legend: "fewest" },
+      { expr: `max(sum by(instance) (${own("loadswarm_swarm_members")}))`, legend: "most" },
     ),
     stacked(
       {
@@ -278,6 +279,6 @@ export const swarmHealth = () =>
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
-    variables: [],
+    variables: [swarmVariable()],
     rows: [AGENT_SHARES, MEMBERSHIP, GENERATOR, PUSH, SHARES, MESH],
   });

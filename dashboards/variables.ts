@@ -10,6 +10,7 @@ import {
 import { BEFORE_RANGE, lastBefore, lastIn } from "./counts.ts";
 import { DATASOURCE, STALE_AFTER } from "./panels.ts";
 import { equals, withLabel } from "./promql.ts";
+import { REPORT, type Reports } from "./reports.ts";
 import { F, NAMED_DURATION } from "./run-queries.ts";
 
 export type Variable = QueryVariableBuilder;
@@ -66,11 +67,15 @@ const SHORT_POINTS = 120;
 export const sharpRateVariable = (): Variable =>
   choice("sharp_rate", `vector(\${short_seconds}) <= ${Math.ceil(SHORT_PUSHES)} * \${push_seconds}`, "irate", "rate");
 
-/** Returns the longest push interval in the time range, and the windows that follow from it. */
+/** Other agents that push to the same Prometheus do not count. A throttled agent's interval is longer than the report's. */
+export const pushIntervalsOf = (report: Reports, run: string, window: string): string =>
+  `(max_over_time(loadswarm_remote_write_interval_seconds${window}) and on(instance) last_over_time(loadswarm_run_info{${run}}${window}) or ${report.figure("push_interval_seconds")})`;
+
+/** Returns the longest push interval of the run's agents, and the windows that follow from it. */
 export const intervalVariables = (): Variable[] => [
   hiddenNumber(
     "push_seconds",
-    `clamp_min(ceil(max(max_over_time(loadswarm_remote_write_interval_seconds[$__range]))) or vector(0), ${MIN_PUSH_SECONDS})`,
+    `clamp_min(ceil(max(${pushIntervalsOf(REPORT, F, "[$__range]")})) or vector(0), ${MIN_PUSH_SECONDS})`,
     MIN_PUSH_SECONDS,
   ),
   hiddenNumber("stale_seconds", `vector(${STALE_PUSHES} * \${push_seconds})`, STALE_PUSHES * MIN_PUSH_SECONDS),

@@ -23,7 +23,7 @@ export async function opened(name, store, { run, startedAt }) {
 export async function assertReported(store, summary) {
   const { word, tone, headline } = verdictOf(summary);
   const listed = async () => (await opened("runs", store, summary)).rows("Runs");
-  await until("the verdict is pushed", async () => (await listed()).some((row) => row.headline === headline));
+  await until("the verdict is pushed", async () => (await listed()).some((row) => row.result === `${word} ${tone}`));
   const [row, ...others] = await listed();
   assert.deepEqual(
     [row.run_id, row.result, row.started, others],
@@ -32,6 +32,7 @@ export async function assertReported(store, summary) {
   assert.ok(Math.abs(1000 * row.p95 - summary.metrics.http_req_duration["p(95)"]) < 0.001, `${row.p95} s`);
   const { rows } = await opened("run-overview", store, summary);
   assert.equal((await rows("Verdict"))[0].status, `${word} ${tone}`);
+  assert.equal((await rows("Why"))[0].headline, headline);
   assert.equal((await rows("Thresholds")).length, summary.thresholds.length);
   assert.equal((await rows("What happened")).filter(({ from }) => from).length, summary.timeline?.length ?? 0);
 }

@@ -87,6 +87,7 @@ for (const [name, dashboard] of dashboards) {
           ...COMMON_LABELS,
           "vmrange",
           "state",
+          "label",
           "result",
           "headline",
           ...made,

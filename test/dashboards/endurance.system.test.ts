@@ -118,6 +118,6 @@ it("the total of requests covers only the latest repeat of a run", { skip }, () 
     { series: `loadswarm_run_publish_time_seconds{instance="${instance}",run_id="r"}`, values: `${publishedAtS}` },
     { series: `loadswarm_agent_requests_total{instance="${instance}",run_id="r"}`, values: `${requests}` },
   ];
-  const { expr } = queriesOf(runOverview()).find((query) => query.expr.includes("loadswarm_swarm_final_requests"));
+  const { expr } = queriesOf(runOverview()).find((query) => query.panel === "Requests");
   assertValue(resolve(expr, VARIABLES), [...agent("a", 1, 100), ...agent("b", 2, 3), ...agent("c", 2, 4)], "1m", 7);
 });

@@ -69,7 +69,7 @@ describe("the dashboards' queries", { skip }, () => {
   /** An agent reports a run that started at `startS`. It goes on until `toS`, unless it has a verdict. */
   function reportOf(run, startS, toS, { test: name = "shop", state = "running", verdict = "", tone = "good" } = {}) {
     const key = [run, startS === null ? "" : new Date(1000 * (baseS + startS)).toISOString()];
-    const revision = verdict === "" ? baseS + toS : ENDED_REVISION;
+    const revision = verdict === "" ? baseS + toS - 45 : ENDED_REVISION;
     const times = { from: (startS ?? 0) - 5, to: toS, ...(startS !== null && { start: startS }) };
     return [
       reading(P.info, revision, ...key, name, "", "", verdict === "" ? state : "finished", verdict, verdict && tone),
@@ -131,6 +131,7 @@ describe("the dashboards' queries", { skip }, () => {
     const readingsAt = (atS) => [
       ...runOf("r", 10 * atS),
       reading(S.share, 1),
+      reading(S.view, 1, "own"),
       reading(R.targetRate, 10, "r", "s"),
       reading(H.remoteWriteHighest, baseS + atS - 30),
     ];
@@ -242,11 +243,45 @@ describe("the dashboards' queries", { skip }, () => {
     assert.equal((await (await open("run-overview", 102, 302)).rows())[0].requests, 200);
   });
 
-  test("takes the summary's count only if the range covers the whole run", async () => {
-    const final = (atS) => (atS < 100 ? [] : [reading(R.finalRequests, 1234, "r", "ok")]);
-    await push("a", 0, 150, (atS) => [...requestsOf("pay", 10 * Math.min(atS, 100)), ...final(atS)]);
-    assert.equal(await (await open("run-overview", -60, 200)).number("Requests"), 1234);
-    assert.equal(await (await open("run-overview", 52, 200)).number("Requests"), 500);
+  test("takes the summary's count only if the range covers the whole run, and no filter is set", async () => {
+    const report = (atS) => {
+      const readings = reportOf("whole", 0, 115, { verdict: "PASSED" });
+      return atS < 100 ? [] : [...readings, reading(P.requests, 1234, ...readings[0].labels.slice(0, 2), "ok")];
+    };
+    await push("a", 0, 150, (atS) => [...runOf("whole", 10 * Math.min(atS, 100)), ...report(atS)]);
+    const count = async (fromS, toS, more) =>
+      (await open("run-overview", fromS, toS, { run_id: "whole", ...more })).number("Requests");
+    assert.deepEqual(
+      [await count(-60, 200), await count(52, 200), await count(-60, 52), await count(-60, 200, { request: "pay" })],
+      [1234, 500, 500, 1000],
+    );
+  });
+
+  test("a link shows its own repeat, although the next one begins within its range", async () => {
+    const repeat = (startS, more) => (atS) => [
+      ...runOf("twice", atS - startS),
+      reading(T.runPublish, baseS + startS - 1, "twice"),
+      ...reportOf("twice", startS, startS + 45, more),
+    ];
+    await push("a", 0, 30, repeat(0, { verdict: "FAILED", tone: "bad" }));
+    await push("b", 35, 65, repeat(35, { verdict: "PASSED" }));
+    const { rows } = await open("run-overview", -5, 45, { run_id: "twice" });
+    assert.deepEqual([(await rows("Verdict"))[0].status, (await rows())[0].requests], ["FAILED bad", 30]);
+    const [{ "base requests": ofBase }] = await (
+      await open("run-comparison", 30, 80, { run_id: "twice" })
+    ).rows("By request");
+    assert.equal(ofBase, 30);
+  });
+
+  test("a run that ends before its second push is not shown as waiting", async () => {
+    await push("a", 0, 60, (atS) =>
+      atS === 0 ? reportOf("brief", null, 45) : reportOf("brief", 1, 17, { verdict: "FAILED", tone: "bad" }),
+    );
+    assert.equal(
+      (await (await open("run-overview", -4, 17, { run_id: "brief" })).rows("Verdict"))[0].status,
+      "FAILED bad",
+    );
+    assert.equal((await (await open("runs", -4, 60)).rows("Runs")).length, 1);
   });
 
   test("counts only the latest repeat of a run, also if the one before ended just before the range", async () => {
@@ -267,10 +302,14 @@ describe("the dashboards' queries", { skip }, () => {
     const agent = (late) => (atS) => [
       ...runOf("r", 10 * atS),
       reading(S.agentInfo, 1, "1.0"),
+      reading(S.view, 1, "own"),
       reading(R.iterationsDropped, late * atS, "r", "s", "late"),
     ];
     for (let i = 0; i < 200; i++) await push(`a${i}`, 0, i === 77 ? 40 : 100, agent(i === 99 ? 1 : 0));
-    const { number, query, rows } = await open("swarm-health", 0, 100);
+    // An agent of another swarm crashes, and has a long interval.
+    await push("stranger", 0, 30, () => [reading(S.agentInfo, 1, "1.0"), reading(S.view, 1, "other")], { everyS: 30 });
+    const { number, query, rows, view } = await open("swarm-health", 0, 100);
+    assert.equal(view.values.push_seconds, "5");
     assert.deepEqual(await Promise.all(["Agents", "Went silent", "Fell behind"].map(number)), [200, 1, 1]);
     const bars = (await query("Agents over time")).map(({ metric }) => metric.instance);
     const worstFirst = (await rows("Each agent")).toSorted((a, b) => b["worst state"] - a["worst state"]);

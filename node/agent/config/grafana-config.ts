@@ -24,13 +24,13 @@ export interface CheckedGrafana {
 
 /** Returns the URL in its normal form. Throws CONFIG_INVALID. */
 export function checkGrafanaUrl(text: string): string {
-  const { href } = checkPushUrl(text, "--grafana-url", HINTS);
+  const { href, pathname } = checkPushUrl(text, "--grafana-url", HINTS);
   if (maskUrl(href) !== href)
     throw invalidConfig("--grafana-url contains a credential, which would appear in every report", HINTS.login);
-  if (href.length > MAX_GRAFANA_URL_LENGTH) {
-    const message = `--grafana-url has more than ${MAX_GRAFANA_URL_LENGTH} characters`;
-    throw invalidConfig(message, `give the address of Grafana itself, such as ${HINTS.example}`);
-  }
+  const hint = `give the address of Grafana itself, such as ${HINTS.example}`;
+  if (href.length > MAX_GRAFANA_URL_LENGTH)
+    throw invalidConfig(`--grafana-url has more than ${MAX_GRAFANA_URL_LENGTH} characters`, hint);
+  if (/\/d\/./.test(pathname)) throw invalidConfig("--grafana-url is the address of a dashboard", hint);
   return href;
 }
 

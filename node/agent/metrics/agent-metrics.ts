@@ -5,6 +5,7 @@ import { within } from "../../common/within.ts";
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { SwarmMachine } from "../../core/machine.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { hash32 } from "../../core/view/rings.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import type { Network } from "../../mesh/network.ts";
@@ -334,7 +335,7 @@ export class AgentMetrics {
       reading(M.quorum, machine.hasQuorum() ? 1 : 0),
       reading(M.otherSwarmRuns, this.#sources.otherSwarmRuns()),
       reading(M.share, share),
-      reading(M.view, machine.view().number),
+      reading(M.view, machine.view().number, hash32(machine.runs.lineage, 0).toString(16)),
       reading(M.resplits, this.#events.get("resplit") ?? 0),
       ...[...this.#events].map(([what, count]) => reading(M.events, count, what)),
       reading(M.clockOffset, clockOffsetMs() / 1000),

@@ -22,6 +22,12 @@ const MAX_PERIODS = 20;
 /** Azure Monitor allows 1,023 characters in a label's value, and Mimir 2,048 bytes. */
 const MAX_SENTENCE_LENGTH = 600;
 
+export const QUANTILES = [
+  ["0.5", "med"],
+  ["0.95", "p(95)"],
+  ["0.99", "p(99)"],
+] as const;
+
 const NO_QUORUM = { state: "no quorum", headline: "too few agents can reach each other to carry the run on" };
 
 export type Waiting = Parameters<typeof waitingText>[0];
@@ -103,31 +109,41 @@ export function reportReadings(record: RunRecord, summary: Summary, moment: Mome
   if (startedAt === null) return head;
   const startSeconds = Date.parse(startedAt) / 1000;
   const durations = durationsOfRun(summary);
-  const periods = mostSeriousFirst(periodsOf(summary)).slice(0, MAX_PERIODS);
   const thresholds = summary.thresholds.toSorted((a, b) => Number(a.ok) - Number(b.ok)).slice(0, MAX_THRESHOLDS);
   return [
     ...head,
     reading(M.time, startSeconds, "start"),
     reading(M.requests, requests.total - requests.failed, "ok"),
     reading(M.requests, requests.failed, "fail"),
-    ...(durations?.count ? [reading(M.duration, durations["p(95)"] / 1000, "0.95")] : []),
+    ...(durations?.count
+      ? QUANTILES.map(([quantile, key]) => reading(M.duration, durations[key] / 1000, quantile))
+      : []),
+    reading(M.pushInterval, moment.pushMs / 1000),
     // Without a quorum, nobody knows yet whether the other agents are lost or carry on.
     reading(M.load, summary.noQuorum ? Number.NaN : loadRatioOf(summary)),
     reading(M.lostAgents, summary.noQuorum ? Number.NaN : agents.lost),
     ...thresholds.map((one) => reading(M.threshold, revision, ...thresholdLabels(one, summary))),
-    ...periods
-      .toSorted((a, b) => a.atSeconds - b.atSeconds)
-      .flatMap((period, i) => {
-        // The whole sentence changes with each second of a live run, and each change would begin a new series.
-        const text = hasEnded(summary) ? periodText(period, summary) : periodLabel(period, summary);
-        const atSeconds = startSeconds + period.atSeconds;
-        return [
-          reading(M.period, revision, String(i + 1), SIDES[period.side].name, text),
-          reading(M.periodTime, atSeconds, String(i + 1), "start"),
-          reading(M.periodTime, atSeconds + period.seconds, String(i + 1), "end"),
-        ];
-      }),
+    ...marksOf(summary).flatMap(({ side, text, atSeconds, seconds }, i) => [
+      reading(M.period, revision, String(i + 1), side, text),
+      reading(M.periodTime, startSeconds + atSeconds, String(i + 1), "start"),
+      reading(M.periodTime, startSeconds + atSeconds + seconds, String(i + 1), "end"),
+    ]),
   ];
+}
+
+/** The warm-up is marked like a period, because graphs show its failures and the verdict does not. */
+function marksOf(summary: Summary): { side: string; text: string; atSeconds: number; seconds: number }[] {
+  const periods = mostSeriousFirst(periodsOf(summary))
+    .slice(0, MAX_PERIODS)
+    .toSorted((a, b) => a.atSeconds - b.atSeconds)
+    .map((period) => {
+      // The whole sentence changes with each second of a live run, and each change would begin a new series.
+      const text = hasEnded(summary) ? periodText(period, summary) : periodLabel(period, summary);
+      return { ...period, side: SIDES[period.side].name, text };
+    });
+  if (summary.warmUp === undefined) return periods;
+  const text = "the warm-up, which the graphs show and the summary leaves out";
+  return [{ side: SIDES.test.name, text, atSeconds: 0, seconds: summary.warmUp.seconds }, ...periods];
 }
 
 export function loadRatioOf({ iterations, vuTime }: Summary): number {

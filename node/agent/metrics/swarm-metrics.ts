@@ -17,6 +17,7 @@ import { allRequests } from "../../summary/warm-up.ts";
 import {
   loadRatioOf,
   type Moment,
+  QUANTILES,
   reportReadings,
   revisionOf,
   type Waiting,
@@ -57,12 +58,6 @@ export interface Swarm {
   readonly members: readonly Pick<MemberShare, "member" | "state">[];
   readonly hasQuorum: boolean;
 }
-
-const QUANTILES = [
-  ["0.5", "med"],
-  ["0.95", "p(95)"],
-  ["0.99", "p(99)"],
-] as const;
 
 interface CachedResults {
   atMs: number;

@@ -196,8 +196,8 @@ export const SWARM_METERS = {
   share: gauge("swarm_share_ratio", [], "Fraction of the swarm's rate that this agent sends, 0 to 1"),
   view: gauge(
     "swarm_view_id",
-    [],
-    "Number of the agreed view; agents differ during a view change or a network partition",
+    ["swarm"],
+    "Number of the agreed view, in the swarm that the label names; agents differ during a view change or a network partition",
   ),
   resplits: counter("swarm_resplits", [], "Times that this agent's share changed"),
   events: counter(

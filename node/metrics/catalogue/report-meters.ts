@@ -39,8 +39,9 @@ export const REPORT_METERS = {
   duration: gauge(
     "report_duration_seconds",
     [...REPORT, "quantile"],
-    "The summary's 95th percentile of the request duration",
+    "The summary's percentiles of the request duration",
   ),
   load: gauge("report_load_ratio", REPORT, "Fraction of the iterations or VU time that was due so far and was sent"),
+  pushInterval: gauge("report_push_interval_seconds", REPORT, "Time between two pushes of the reporting agent"),
   lostAgents: gauge("report_lost_agents", REPORT, "Agents that the run has lost without notice"),
 } as const satisfies Readonly<Record<string, Meter>>;

@@ -43,6 +43,7 @@ it("an empty URL turns the links off", () =>
 for (const [url, expected] of [
   ["grafana", /is not an HTTP URL/],
   ["grafana:3000", /is not an HTTP URL/],
+  ["https://g.test/d/loadswarm-runs/x", /address of a dashboard/],
   ["javascript:alert(1)", /is not an HTTP URL/],
   ["https://ana:hunter2@g.test", /user or password/],
   ["https://g.test/?auth_token=hunter2", /contains a credential/],

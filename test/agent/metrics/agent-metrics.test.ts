@@ -75,7 +75,7 @@ beforeEach(() => {
       view: () => ({ number: 4 }),
       hasQuorum: () => true,
       memberShares: () => Array.from({ length: members }, (_, i) => memberShare(`m${i}`)),
-      runs: { get: (run) => records.get(run), isOurs: () => true },
+      runs: { get: (run) => records.get(run), isOurs: () => true, lineage: "first" },
       dropped: { ...nothingDropped(), roll_calls: 7 },
       untrustedFrames: 9,
     },
@@ -123,7 +123,7 @@ it("the state of the swarm is exported", () => {
   metrics.event({ type: "run", atMs: START, run: "r-1", state: "running" });
   assert.deepEqual(values("loadswarm_swarm_members"), [["alive", 3]]);
   assert.deepEqual(values("loadswarm_swarm_share_ratio"), [[0.25]]);
-  assert.deepEqual(values("loadswarm_swarm_view_id"), [[4]]);
+  assert.match(values("loadswarm_swarm_view_id").join(), /^[\da-f]{1,8},4$/);
   assert.deepEqual(values("loadswarm_other_swarm_runs"), [[2]]);
   assert.deepEqual(values("loadswarm_swarm_resplits_total"), [[1]]);
   assert.deepEqual(values("loadswarm_swarm_events_total"), [

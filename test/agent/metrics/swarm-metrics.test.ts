@@ -16,7 +16,7 @@ import { fullSummary } from "../../summary/summaries.ts";
 const MEMBERS = Array.from({ length: MERGED_ABOVE_MEMBERS + 1 }, (_, i) => `m${i}`);
 const [FIRST, SECOND, THIRD] = firstInHashOrder("r", MEMBERS, 3);
 const START = 1_795_000_000_000;
-const FAILURES = { metric: "http_req_failed", expression: "rate<0.1", ok: false, value: 0.12345 };
+const FAILURES = { metric: "http_req_failed", expression: "rate<0.1", ok: false, value: 0.1235 };
 const BASE = fullSummary();
 
 /** Returns a function that lets five seconds pass, in which the swarm has counted up to `count` requests. */

@@ -22,6 +22,7 @@ const TONES = { good: "green", warn: "orange", bad: "red" };
 /** Grafana runs no query for a panel below the window. */
 const TALL = { ...SCREEN, height: 2200 };
 const REQUESTS = "Requests (percentiles in the time range)";
+const LABEL = `index "v2"`;
 const digits = (count) => count.toLocaleString("en-US");
 
 function assertNearMs(text, expectedMs, tolerance) {
@@ -83,7 +84,7 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
       digits(requests.total),
       percent(requests.failed, requests.total),
     ]);
-    assertNearMs(await page.text("p95"), summary.metrics.http_req_duration["p(95)"], 0.05);
+    assertNearMs(await page.text("p95"), summary.metrics.http_req_duration["p(95)"], 0.005);
     assert.deepEqual(
       new Set(await page.table("Thresholds")),
       new Set(
@@ -112,17 +113,14 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
 
   it("a run that goes on and one that is queued are listed, and nothing of them is green", async () => {
     shop.searchFactor = 2;
-    runs.slower = { run: await swarm.publish(shopPlan("shop", shop.url, 60)) };
+    runs.slower = { run: await swarm.publish(shopPlan("shop", shop.url, 60, { label: LABEL })) };
     runs.outage = {
       run: await swarm.publish(shopPlan("checkout", shop.url, 90, { start: { queue: true } }, ODD_NAME)),
     };
     await swarm.untilSecond(runs.slower.run, 25);
     await using list = await grafana.open("/d/loadswarm-runs");
     const [running, queued] = [await rowOf(list, runs.slower.run), await rowOf(list, runs.outage.run)];
-    assert.deepEqual(
-      [running.state, running.verdict, queued.state, queued.why],
-      ["running", "", "queued", `queued behind ${running.run}`],
-    );
+    assert.deepEqual([running.state, running.verdict, queued.state], ["running", "", "queued"]);
     await list.click(list.tab.getByRole("link", { name: running.run }));
     assert.deepEqual([list.parameters.to, await list.text("Verdict"), await list.colours()], ["now", "running", []]);
     await assertWhole(list);
@@ -188,6 +186,10 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
     assert.deepEqual(
       (await page.table("The two runs")).map(({ id }) => id),
       [runs.base.run, runs.slower.run],
+    );
+    assert.equal(
+      await page.tab.getByText(`${LABEL} ${runs.slower.startedAt.slice(5, 19).replace("T", " ")} UTC`).count(),
+      1,
     );
     const rows = await page.table("By request");
     assert.deepEqual([rows[0].request, rows.length], ["search", 5]);
@@ -290,14 +292,13 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
     const newestFirst = Object.values(runs).toSorted((a, b) => b.startedAt.localeCompare(a.startedAt));
     const rows = await page.table("Runs");
     assert.deepEqual(
-      rows.map(({ test, run, started, state, verdict, why }) => [test, run, started, state, verdict, why]),
+      rows.map(({ test, run, started, state, verdict }) => [test, run, started, state, verdict]),
       newestFirst.map((one) => [
         one.plan,
         one.run,
         one.startedAt.slice(0, 19).replace("T", " "),
         one.state,
         verdictOf(one).word,
-        verdictOf(one).headline,
       ]),
     );
     rows.forEach(({ p95 }, i) => assertNearMs(p95, newestFirst[i].metrics.http_req_duration["p(95)"], 0.005));
