@@ -59,7 +59,6 @@ export const VERDICT_PANELS = [
       title: "Verdict",
       description: "The first word of the run's summary, or its state until then. PASSED is orange if it has warnings.",
       mappings: [...VERDICTS, ...STATES],
-      noValue: "unknown",
       height: VERDICT_HEIGHT,
     },
     STATUS,

@@ -322,7 +322,7 @@ describe("the dashboards in Grafana", { skip: WITHOUT_GRAFANA }, () => {
     await page.click(page.tab.getByRole("link", { name: old.run }));
     assert.deepEqual(
       [await page.text("Verdict"), await page.text("Requests"), await page.text("Load sent")],
-      ["unknown", digits(old.requests.total), "100.00%"],
+      ["–", digits(old.requests.total), "100.00%"],
     );
     assert.deepEqual(await page.legend("Responses by status"), ["2xx"]);
     await using comparison = await grafana.open(on("compare", next));
