@@ -6,6 +6,7 @@ import { FAILURE_REPORT, type FailureReport } from "../common/exchange-schema.ts
 import { STORED_SUMMARY } from "../common/summary-schema.ts";
 import type { Baseline, StoredSummary, Summary } from "../core/summary-type.ts";
 import { parseObject } from "../plan/syntax/is-map.ts";
+import { limitRangeOf } from "./search-range.ts";
 import { SEARCH, type Search, SEARCH_SCHEMA } from "./search-schema.ts";
 import { upgraded } from "./upgrade.ts";
 
@@ -66,7 +67,8 @@ export function readSearch(text: string, file: string): Search | null {
   if (value?.["schema"] !== SEARCH_SCHEMA) return null;
   const read = v.safeParse(SEARCH, value, { abortEarly: true });
   if (!read.success) throw damaged(file, read.issues[0], "breakpoint");
-  const { sustainedRate, firstFailingRate, range = [sustainedRate, firstFailingRate] } = read.output;
+  // Earlier releases stored a range by another rule, or none.
+  const range = limitRangeOf(read.output.steps, read.output);
   const { confirmed = false, firstToFail = null } = read.output;
   return { ...(value as Search), range, confirmed, firstToFail };
 }

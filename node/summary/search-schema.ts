@@ -7,6 +7,13 @@ const optional = v.exactOptional;
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const unit = optional(v.picklist(["users", "factor"]));
 
+/** If the plan has no threshold on failures, a step fails when at least this fraction of its requests fail. */
+export const MAX_FAILED_FRACTION = 0.01;
+
+/** What has ended a search. `whole-users` means that no load between its bounds keeps the test's mix. */
+const ENDINGS = ["precision", "max-steps", "max-load", "min-load", "whole-users", "interrupted", "error"] as const;
+export type Ending = (typeof ENDINGS)[number];
+
 const STEP = v.object({
   rate: v.pipe(amount, v.gtValue(0)),
   unit,
@@ -21,6 +28,7 @@ const STEP = v.object({
   /** Releases before 0.7 did not store this. */
   requestsPerSecond: optional(amount),
   failedFraction: amount,
+  sharedPauses: optional(amount),
   p50: amount,
   p95: amount,
   p99: amount,
@@ -36,12 +44,15 @@ const FIELDS = v.object({
   sustainedRate: amount,
   firstFailingRate: v.nullable(amount),
   limitedBy: v.nullable(v.picklist(["target", "generator", "max-vus", "max-rate"])),
+  endedBy: optional(v.picklist(ENDINGS)),
   confirmed: optional(v.boolean()),
   range: optional(v.tuple([amount, v.nullable(amount)])),
   requestsPerSecond: optional(amount),
   firstToFail: optional(v.nullable(v.string())),
   moved: optional(v.array(MOVED_SERIES)),
   maxRate: amount,
+  ceiling: optional(v.string()),
+  agentsNeeded: optional(amount),
   partial: optional(v.literal(true)),
   steps: v.pipe(v.array(STEP), v.minLength(1)),
 });
@@ -52,8 +63,8 @@ export const SEARCH_SCHEMA = FIELDS.entries.schema.literal;
 export const SEARCH = v.pipe(
   FIELDS,
   v.forward(
-    v.check(({ sustainedRate, firstFailingRate, range = [], steps }) =>
-      [sustainedRate, firstFailingRate, ...range].every((load) => !load || steps.some(({ rate }) => rate === load)),
+    v.check(({ sustainedRate, firstFailingRate, steps }) =>
+      [sustainedRate, firstFailingRate].every((load) => !load || steps.some(({ rate }) => rate === load)),
     ),
     ["steps"],
   ),

@@ -7,9 +7,11 @@ import { MOVED_TITLE, movedCharts, movedLines } from "../../summary/comparing/mo
 import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { html } from "../../summary/markup.ts";
 import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "../../summary/rendering/page-parts.ts";
+import { highestPassOf, requestsPerLoad } from "../../summary/search-range.ts";
+import type { Ending } from "../../summary/search-schema.ts";
 import { textTable } from "../output/text-table.ts";
 import { maxFlagOf } from "./range.ts";
-import { type Ending, PRECISION, highestPassOf, overruled } from "./search.ts";
+import { PRECISION, overruled } from "./search.ts";
 import { type Breakpoint, firstFailingOf, type Step } from "./verdict.ts";
 
 const BAR_COLUMNS = 16;
@@ -38,10 +40,10 @@ export function stepLine(step: Step, number: number): string {
 }
 
 /** Says a load or two with their unit, and with the requests that they stand for. */
-function amountText(loads: readonly number[], { unit, steps }: Breakpoint): string {
-  // A target that fails holds its users up and cuts journeys short, so the lower load gives the requests for both.
-  const step = steps.findLast(({ rate }) => rate === loads[0])!;
-  const requests = loads.map((load) => Number(((step.requestsPerSecond * load) / step.rate).toPrecision(3)));
+function amountText(loads: readonly number[], { unit, steps, sustainedRate }: Breakpoint): string {
+  // A target that fails holds its users up and cuts journeys short, so the sustained load gives the requests for all.
+  const step = steps.findLast(({ rate }) => rate === sustainedRate) ?? byRate(steps)[0]!;
+  const requests = loads.map((load) => trim(Number((requestsPerLoad(step) * load).toPrecision(3))));
   const last = unit === undefined ? `${trim(loads.at(-1)!)} iterations/s` : loadText(loads.at(-1)!, step);
   const amount = [...loads.slice(0, -1).map((load) => trim(load)), last].join(" to ");
   // A search from before 0.7 has no requests per second.
@@ -78,7 +80,16 @@ function conclusion(breakpoint: Breakpoint): string[] {
   if (failing === undefined) return lines;
   lines.push(`The first failing ${noun} is ${loadText(failing.rate, failing)}: ${failing.reason}.`);
   if (firstToFail !== null) lines.push(`The first endpoint to fail was ${firstToFail}.`);
-  return [...lines, certaintyText(breakpoint), limitText(breakpoint, failing, flag)];
+  return [...lines, certaintyText(breakpoint), limitText(breakpoint, failing, flag), ...mixAdvice(breakpoint)];
+}
+
+/** Says how to reach the loads that were left out to keep the test's mix. */
+function mixAdvice({ endedBy, unit, sustainedRate, firstFailingRate }: Breakpoint): string[] {
+  if (endedBy !== "whole-users" || (unit === "users" && firstFailingRate! - sustainedRate <= 1)) return [];
+  const loads = sustainedRate === 0 ? "lower loads" : "loads in between";
+  return [
+    `To try ${loads}, give the scenario with the fewest users a rate instead (constant-arrival-rate), or remove it.`,
+  ];
 }
 
 /** Accounts for the steps of the table that disagree with the answer. */

@@ -1,5 +1,7 @@
 // Chooses the rate of each step in the search for the highest rate that a target sustains.
 
+import { highestPassOf, limitRangeOf, upperDriftOf } from "../../summary/search-range.ts";
+import type { Ending } from "../../summary/search-schema.ts";
 import { type Range, nearestLoad, rounded } from "./range.ts";
 
 /** The search ends when the highest passing rate is within this fraction of the lowest failing rate. */
@@ -10,12 +12,6 @@ const MAX_RAISES = 6;
 const MIN_FRACTION_OF_START = 1 / 64;
 /** A single failure below this part of a rate that passed was a bad moment, and says nothing about the limit. */
 const MAX_FRACTION_FOR_OUTLIER = 0.8;
-/**
- * A limit drifts from minute to minute, which steps that follow each other do not show. So only a step that is this factor
- * away from the opposite result bounds it. Lower factors give ranges that the next search falls outside of.
- */
-const DRIFT = 1.05;
-const DRIFT_IF_BUSY = 1.2;
 
 export interface Tried {
   readonly rate: number;
@@ -34,9 +30,6 @@ export interface Bounds {
   readonly firstFailingRate: number | null;
 }
 
-/** What has ended a search. `whole-users` means that no load between its bounds keeps the test's mix. */
-export type Ending = "precision" | "max-steps" | "max-load" | "min-load" | "whole-users" | "interrupted" | "error";
-
 /** Works like `nextRate` in any unit. `servedRate` is no guide to a load that has users. */
 function choose(steps: readonly Tried[], range: Range): number | null {
   if (range.unit === undefined || steps.length === 0) return nextRate(steps, range.start, range.max);
@@ -48,23 +41,6 @@ function choose(steps: readonly Tried[], range: Range): number | null {
   const { sustainedRate, firstFailingRate } = boundsOf(steps);
   const high = firstFailingRate === null ? range.max : Math.min(range.max, firstFailingRate * (1 - PRECISION / 4));
   return wanted === null ? null : nearestLoad(range, wanted, sustainedRate * (1 + PRECISION / 4), high);
-}
-
-export function highestPassOf(steps: readonly Tried[]): number {
-  return Math.max(0, ...steps.filter(({ passed }) => passed).map(({ rate }) => rate));
-}
-
-export const wasBusy = (steps: readonly Tried[]): boolean => steps.some((step) => step.sharedPauses !== undefined);
-
-const highestLimitOf = (steps: readonly Tried[]): number =>
-  highestPassOf(steps) * (wasBusy(steps) ? DRIFT_IF_BUSY : DRIFT);
-
-/** Returns the nearest tried loads that are clearly below and clearly above the limit. */
-export function limitRangeOf(steps: readonly Tried[]): [number, number | null] {
-  const { sustainedRate, firstFailingRate } = boundsOf(steps);
-  const below = steps.filter(({ rate }) => rate * DRIFT < (firstFailingRate ?? Infinity));
-  const above = steps.map(({ rate }) => rate).filter((rate) => rate > highestLimitOf(steps));
-  return [highestPassOf(below) || sustainedRate, above.length === 0 ? null : Math.min(...above)];
 }
 
 export function triesAt(steps: readonly Tried[], rate: number | null): number {
@@ -118,23 +94,19 @@ export function nextLoad(steps: readonly Tried[], range: Range): number | null {
   const repeat = deciding.find((rate) => triesAt(steps, rate) === 1);
   const bound = missingBoundOf(steps, range);
   if (steps.length < range.maxSteps - 1) return next ?? repeat ?? bound;
-  // The last step must leave a range with two near ends, whichever result it has.
+  // The last step must leave a range with two ends, whichever result it has.
   const isSafe = (rate: number): boolean =>
     [true, false].every((passed) => missingBoundOf([...steps, { rate, passed, servedRate: 0 }], range) === null);
   return bound ?? (next !== null && isSafe(next) ? next : (repeat ?? next));
 }
 
-/** If the limit is very near a step of the rise, one end of the range is missing or far away. This load gives that end. */
+/** If the highest load has both passed and failed, the range has no upper end. This load gives it one. */
 function missingBoundOf(steps: readonly Tried[], range: Range): number | null {
-  const { sustainedRate, firstFailingRate } = boundsOf(steps);
-  if (firstFailingRate === null) return null;
-  const [from, to] = limitRangeOf(steps);
-  const [below, above] = [firstFailingRate / DRIFT / (1 + PRECISION / 4), highestLimitOf(steps)];
-  const loads = [
-    to === null ? nearestLoad(range, Math.min(range.max, rounded(above * (1 + PRECISION))), above, range.max) : null,
-    from < MAX_FRACTION_FOR_OUTLIER * sustainedRate ? nearestLoad(range, rounded(below), from, below) : null,
-  ];
-  return loads.find((load) => load !== null && triesAt(steps, load) === 0) ?? null;
+  const bounds = boundsOf(steps);
+  if (bounds.firstFailingRate === null || limitRangeOf(steps, bounds)[1] !== null) return null;
+  const above = highestPassOf(steps) * upperDriftOf(steps);
+  const load = nearestLoad(range, Math.min(range.max, rounded(above * (1 + PRECISION))), above, range.max);
+  return triesAt(steps, load) === 0 ? load : null;
 }
 
 /** Leaves out the failures at or below a load that has passed. */

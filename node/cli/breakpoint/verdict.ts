@@ -14,24 +14,14 @@ import { whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { MIN_EXPLAINED_FRACTION } from "../../summary/judging/own-delay.ts";
 import { endedIterations } from "../../summary/judging/unserved.ts";
 import { aggregatorOf, baseName, durationsOfRun } from "../../summary/metrics.ts";
+import { highestPassOf, limitRangeOf, wasBusy } from "../../summary/search-range.ts";
+import { type Ending, MAX_FAILED_FRACTION } from "../../summary/search-schema.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
 import { loadSeconds } from "../../summary/warm-up.ts";
 import type { Unit } from "./range.ts";
-import {
-  type Bounds,
-  type Ending,
-  type Tried,
-  boundsOf,
-  highestPassOf,
-  limitRangeOf,
-  overruled,
-  triesAt,
-  wasBusy,
-} from "./search.ts";
+import { type Bounds, type Tried, boundsOf, overruled, triesAt } from "./search.ts";
 
-/** If the plan has no threshold on failures, a step fails when at least this fraction of its requests fail. */
-const MAX_FAILED_FRACTION = 0.01;
 /** `agentsNeeded` plans for at most this utilisation of the agents, because saturated agents inflate latencies. */
 const MAX_UTILISATION = 0.8;
 /** Observed series are compared with a step of at most this part of the failing load, before the target began to queue. */
@@ -56,7 +46,7 @@ export interface Step extends Tried, Pick<Summary, "observed"> {
   readonly requestsPerSecond: number;
   /** The busiest endpoints by name. `p95` is in milliseconds. */
   readonly endpoints?: Readonly<Record<string, { requests: number; failed: number; p95: number }>>;
-  /** A chart of the search draws these. */
+  /** The thresholds that can fail the step. A comparison of searches checks and draws them. */
   readonly thresholds?: readonly { metric: string; expression: string }[];
   /** More agents than this would have no VUs to run. */
   readonly maxAgents?: number;
@@ -128,7 +118,9 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, unit?
     requests,
     requestsPerSecond: seconds > 0 ? requests / seconds : 0,
     endpoints: busiestOf(summary),
-    thresholds: summary.thresholds.map(({ metric, expression }) => ({ metric, expression })),
+    thresholds: summary.thresholds
+      .filter(({ level }) => level !== "warn")
+      .map(({ metric, expression }) => ({ metric, expression })),
     ...(sharedPauses(summary) > 0 && { sharedPauses: sharedPauses(summary) }),
     ...(Number.isFinite(maxUsefulAgents(summary)) && { maxAgents: maxUsefulAgents(summary) }),
     failedFraction,
@@ -300,7 +292,7 @@ export function breakpointOf(plan: string, steps: readonly Step[], maxRate: numb
     limitedBy,
     endedBy,
     confirmed: isConfirmed(steps, bounds),
-    range: limitRangeOf(steps),
+    range: limitRangeOf(steps, bounds),
     requestsPerSecond: steps.findLast(({ rate }) => rate === bounds.sustainedRate)?.requestsPerSecond ?? 0,
     firstToFail: failing?.endpoint ?? null,
     ...movedIn(steps, failing ?? steps.at(-1)),

@@ -76,12 +76,14 @@ export function sendsTheSame(a: Summary, b: Summary): boolean {
 
 /** Returns the names of a run's steps without their hosts, queries and ids. Without steps, it uses what else has a name. */
 function subjectsOf({ steps, checks, groups = [] }: Summary): Set<string> {
-  const names = Object.keys(steps).map((name) =>
-    withoutOrigin(name)
-      .replace(/\?.*/s, "")
-      .replace(/\/[\w-]*\d[\w-]*/g, "/0"),
-  );
+  const names = Object.keys(steps).map(subjectOf);
   return new Set(names.length > 0 ? names : [...Object.keys(checks), ...groups]);
+}
+
+export function subjectOf(name: string): string {
+  return withoutOrigin(name)
+    .replace(/\?.*/s, "")
+    .replace(/\/[\w-]*\d[\w-]*/g, "/0");
 }
 
 /** A script's requests are named by their URLs, which change with the host that is tested. */

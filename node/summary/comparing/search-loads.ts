@@ -2,6 +2,7 @@
 
 import { usageError } from "../../common/errors.ts";
 import { trim } from "../format.ts";
+import { requestsPerLoad } from "../search-range.ts";
 import type { Search, SearchStep } from "../search-schema.ts";
 import type { Pair } from "./answer.ts";
 
@@ -28,9 +29,8 @@ export interface Measured {
 export const loadText = (load: number): string => trim(load < 1000 ? Number(load.toPrecision(3)) : Math.round(load));
 
 /** Returns the requests per second for each unit of load. A step that failed may have sent fewer than were due. */
-function scaleOf({ steps, sustainedRate }: Search, at = sustainedRate): number {
-  const step = steps.findLast(({ rate, passed }) => passed && rate === at) ?? lowestOf(steps);
-  return (step.requestsPerSecond ?? 0) / step.rate;
+function scaleOf({ steps, sustainedRate }: Search): number {
+  return requestsPerLoad(steps.findLast(({ rate, passed }) => passed && rate === sustainedRate) ?? lowestOf(steps));
 }
 
 const lowestOf = (steps: readonly SearchStep[]): SearchStep => steps.reduce((a, b) => (b.rate < a.rate ? b : a));
@@ -42,10 +42,7 @@ const lowestOf = (steps: readonly SearchStep[]): SearchStep => steps.reduce((a, 
  */
 export function commonUnitOf(searches: Pair<Search>): Unit {
   const [a = "rate", b = "rate"] = searches.map(({ unit }) => unit);
-  const [x, y] = searches.map(({ steps }) => (lowestOf(steps).requestsPerSecond ?? 0) / lowestOf(steps).rate) as [
-    number,
-    number,
-  ];
+  const [x, y] = searches.map(({ steps }) => requestsPerLoad(lowestOf(steps))) as [number, number];
   if (a === b && (a === "users" || (a === "factor" && Math.max(x / y, y / x) <= MAX_SCALE_RATIO))) return a;
   if (searches.every((one) => scaleOf(one) > 0)) return "requests";
   if (a === b) return a;
@@ -63,11 +60,10 @@ export function measured(search: Search, unit: Unit): Measured {
   const high = limitedBy === "target" ? (range[1] ?? firstFailingRate) : null;
   // A failure of the generator leaves no doubt about the steps that passed.
   const low = high === null ? sustainedRate : range[0];
-  const scaleOfRange = unit === "requests" ? scaleOf(search, low) : 1;
   return {
     steps: steps.map((step) => ({ ...step, load: loadOf(step) })),
     sustained: scale * sustainedRate,
-    low: scaleOfRange * low,
-    high: high === null ? Infinity : scaleOfRange * high,
+    low: scale * low,
+    high: high === null ? Infinity : scale * high,
   };
 }

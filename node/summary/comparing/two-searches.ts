@@ -1,6 +1,5 @@
 // Compares two breakpoint searches: which sustains more, by how much, and in which endpoints they differ.
 
-import { readExpression } from "../../plan/syntax/thresholds.ts";
 import { signedText, weightOf } from "../change-view.ts";
 import type { ChartProps, Line } from "../chart.ts";
 import { counted, duration, percent } from "../format.ts";
@@ -21,12 +20,19 @@ import {
 } from "./answer.ts";
 import { withoutOrigin } from "./same-test.ts";
 import { commonUnitOf, loadText, type Measured, measured, UNITS } from "./search-loads.ts";
+import { areOfSameTest, differentThresholds, type Threshold, thresholdOf } from "./search-terms.ts";
 import { mean } from "./statistics.ts";
 
 /** With fewer requests, an endpoint's p(95) is its slowest one. */
 const MIN_REQUESTS = 20;
-/** Endpoints are compared between steps whose loads differ by at most this factor. */
-const MAX_LOAD_RATIO = 1.1;
+/** Steps are compared if their loads differ by at most this factor. */
+const MAX_LOAD_RATIO = 1.02;
+/** If the higher load passed and the lower one failed, the gap can only understate the difference, so it may be wider. */
+const MAX_LOAD_RATIO_IF_PASSED = 1.1;
+/** An endpoint has changed if its p(95) has by this factor, or its failures have. */
+const MIN_CHANGE = 1.1;
+/** A search that reaches its precision has a range within this factor, margins included. */
+const MAX_NARROW_RATIO = 1.2;
 
 const UNFINISHED = {
   generator: "ended at the generator's limit",
@@ -44,7 +50,7 @@ export function compareSearches(searches: Pair<Search>): SearchComparison {
   const names = [nameOf(searches[0]), nameOf(searches[1])] as const;
   return {
     title: titleOf(names),
-    answer: answerOf(names, limits, UNITS[unit]),
+    answer: answerOf(searches, names, limits, UNITS[unit]),
     caveats: caveatsOf(searches, names),
     sides: searches.map((one, i) => sideOf(one, limits[i]!, UNITS[unit], i)),
     charts: chartsOf(searches, limits, legendOf(names), UNITS[unit]),
@@ -64,84 +70,86 @@ function nameOf(search: Search): string {
   return runName({ ...search, ...(first && second === undefined && { request: first.replace(/\?.*/s, "") }) });
 }
 
-function answerOf(names: Pair<string>, [before, after]: Pair<Measured>, unit: string): Answer {
-  const isBetter = after.low >= before.high;
-  if (!isBetter && before.low < after.high) {
-    const amounts = `${amountText(after)} against ${amountText(before)} ${unit}`;
-    if (before.high === Infinity || after.high === Infinity)
-      return { tone: "warn", verdict: `It is not known whether ${whichOf(names)} sustains more`, evidence: amounts };
-    const evidence = `it sustains ${amounts}, and the ranges of the limits overlap`;
-    return { tone: "", verdict: verdictOf(names, "not clearly different from"), evidence };
+function answerOf(searches: Pair<Search>, names: Pair<string>, limits: Pair<Measured>, unit: string): Answer {
+  const [before, after] = limits;
+  const amounts = `${amountText(after)} against ${amountText(before)} ${unit}`;
+  if (!areOfSameTest(searches))
+    return { tone: "warn", verdict: verdictOf(names, "another test than"), evidence: `it sustains ${amounts}` };
+  const thresholds = differentThresholds(searches);
+  if (thresholds !== null) {
+    const own = [1, 0].flatMap((i) => (thresholds[i] ? `only ${searchName(names, i)} had ${thresholds[i]}` : []));
+    const evidence = `it sustains ${amounts}, but ${own.join(", and ")}`;
+    return { tone: "warn", verdict: verdictOf(names, "judged by other thresholds than"), evidence };
   }
+  if (searches.every(({ sustainedRate, limitedBy }) => sustainedRate === 0 && limitedBy === "target")) {
+    const verdict = "Neither search found a limit, because even the lowest load failed";
+    return { tone: "warn", verdict, evidence: commonStepText(names, limits, unit) ?? amounts };
+  }
+  if (after.low >= before.high || before.low >= after.high) return rankingOf(names, limits, unit);
+  if (before.high === Infinity || after.high === Infinity)
+    return { tone: "warn", verdict: `It is not known whether ${whichOf(names)} sustains more`, evidence: amounts };
+  const evidence = `it sustains ${amounts}, and the ranges of the limits overlap`;
+  return { tone: "", verdict: verdictOf(names, "not clearly different from"), evidence };
+}
+
+function commonStepText(names: Pair<string>, limits: Pair<Measured>, unit: string): string | null {
+  const pair = commonStepsOf(limits);
+  if (pair === undefined) return null;
+  const [a, b] = pair;
+  const failures = `${percent(b.failedFraction)} failures against ${percent(a.failedFraction)}`;
+  const who = names[0] === names[1] ? "it now" : `"${names[1]}"`;
+  return `at ${loadsText(pair)} ${unit}, ${who} had ${failures}, and a p(95) of ${duration(b.p95)} against ${duration(a.p95)}`;
+}
+
+/** Ranks two limits whose ranges do not overlap. */
+function rankingOf(names: Pair<string>, [before, after]: Pair<Measured>, unit: string): Answer {
+  const isBetter = after.low >= before.high;
   const [strong, weak] = isBetter ? [after, before] : [before, after];
-  // If a search has not found both ends of its limit, only the ends that face each other are known.
-  const isBound = strong.high === Infinity || weak.sustained === 0;
+  // A wide range proves only the distance between the ends that face each other.
+  const isBound = !isNarrow(strong) || !isNarrow(weak);
   const [more, less] = isBound ? [strong.low, weak.high] : [strong.sustained, weak.sustained];
   const [least, most] = isBound ? ["at least ", "at most "] : ["", ""];
   const steps = more < 1.5 * less ? 100 : 10;
   // A bound is rounded to its safe side.
   const times = (isBound ? Math.floor : Math.round)((steps * more) / less + 1e-9) / steps;
   const part = Math.max(1, (isBound ? Math.ceil : Math.round)((100 * less) / more - 1e-9));
-  const [ofStrong, ofWeak] = [least + loadText(more), most + loadText(less)];
-  const evidence = isBetter
-    ? `it sustains ${times === 1 ? "more" : `${least}${times} times as much`} (${ofStrong} against ${ofWeak} ${unit})`
-    : `it sustains ${part === 100 ? "less" : `${most}${part}% as much`} (${ofWeak} against ${ofStrong} ${unit})`;
+  const amounts = [after, before].map(isBound ? rangeText : amountText).join(" against ");
+  const gain = times === 1 ? "more" : `${least}${times} times as much`;
+  const loss = part === 100 ? "less" : `${most}${part}% as much`;
+  const evidence = `it sustains ${isBetter ? gain : loss} (${amounts} ${unit})`;
   const verdict = verdictOf(names, isBetter ? "better than" : "worse than");
   return { tone: isBetter ? "good" : "bad", verdict, evidence };
 }
 
+const searchName = (names: Pair<string>, i: number): string =>
+  names[0] === names[1] ? `the search ${ROLES[i]}` : `the search of "${names[i]}"`;
+
 const whichOf = ([before, after]: Pair<string>): string => (before === after ? "it now" : `"${after}" or "${before}"`);
 
-function amountText({ sustained, high }: Measured): string {
-  if (high === Infinity) return `at least ${loadText(sustained)}`;
-  return sustained === 0 ? `under ${loadText(high)}` : loadText(sustained);
+const isNarrow = ({ low, high }: Measured): boolean => high <= MAX_NARROW_RATIO * low;
+const amountText = (limit: Measured): string => (isNarrow(limit) ? loadText(limit.sustained) : rangeText(limit));
+
+function rangeText({ low, high }: Measured): string {
+  if (high === Infinity) return `at least ${loadText(low)}`;
+  return low === 0 ? `under ${loadText(high)}` : `${loadText(low)} to ${loadText(high)}`;
 }
 
 function caveatsOf(searches: Pair<Search>, names: Pair<string>): string[] {
-  const [a, b] = searches.map(endpointNames) as [Set<string>, Set<string>];
-  const areOther = a.size > 0 && b.size > 0 ? a.isDisjointFrom(b) : searches[0].plan !== searches[1].plan;
-  const [x, y] = searches.map(thresholdOf);
-  return [
-    ...(areOther ? ["the searches are of different tests"] : []),
-    ...(x && y && x.text !== y.text ? [`the searches had different thresholds, ${x.text} and ${y.text}`] : []),
-    ...searches.flatMap(({ partial, limitedBy }, i) => {
-      const search = names[0] === names[1] ? `the search ${ROLES[i]}` : `the search of "${names[i]}"`;
-      if (limitedBy === "target") return partial ? [`${search} was interrupted, so its limit is rough`] : [];
-      return [
-        `${search} ${limitedBy === null ? "ended before any step failed" : UNFINISHED[limitedBy]}, so its limit may be higher`,
-      ];
-    }),
-  ];
+  return searches.flatMap(({ partial, endedBy, limitedBy }, i) => {
+    const search = searchName(names, i);
+    const causes = [
+      ...(partial ? [endedBy === "error" ? "ended with an error" : "was interrupted"] : []),
+      ...(limitedBy === null || limitedBy === "target" ? [] : [UNFINISHED[limitedBy]]),
+    ];
+    if (limitedBy === "target") return partial ? [`${search} ${causes[0]}, so its limit is rough`] : [];
+    return [`${search} ${causes.join(" and ") || "ended before any step failed"}, so its limit may be higher`];
+  });
 }
 
 function sideOf(search: Search, { low, high }: Measured, unit: string, i: number): Side {
   const range = high === Infinity ? `above ${loadText(low)}` : `between ${loadText(low)} and ${loadText(high)}`;
   const facts = `the limit is ${range} ${unit}, found in ${counted(search.steps.length, "step")}`;
   return { role: ROLES[i]!, name: nameOf(search), facts, warnings: [] };
-}
-
-interface Threshold {
-  readonly field: "p50" | "p95" | "p99";
-  readonly ms: number;
-  readonly text: string;
-}
-
-/** Finds the threshold on response times. A file without `thresholds` has it only in the reason of a step that crossed it. */
-function thresholdOf({ steps }: Search): Threshold | undefined {
-  const texts = steps.flatMap(({ thresholds, reason = "" }) =>
-    thresholds === undefined
-      ? (/^http_req_duration (.+?) is /.exec(reason)?.[1] ?? [])
-      : thresholds.flatMap(({ metric, expression }) => (metric === "http_req_duration" ? expression : [])),
-  );
-  const all = texts.flatMap((text): Threshold[] => {
-    const read = readExpression(text, "http_req_duration");
-    if (!read.ok) return [];
-    const { aggregator, bound: ms } = read.value;
-    const name = aggregator === "med" ? "p50" : typeof aggregator === "object" && `p${aggregator.percentile}`;
-    const field = (["p50", "p95", "p99"] as const).find((one) => one === name);
-    return field === undefined ? [] : [{ field, ms, text: `${field} under ${duration(ms)}` }];
-  });
-  return all.find(({ field }) => field === "p95") ?? all[0];
 }
 
 function chartsOf(searches: Pair<Search>, limits: Pair<Measured>, names: Pair<string>, unit: string): ChartProps[] {
@@ -176,13 +184,29 @@ function chartsOf(searches: Pair<Search>, limits: Pair<Measured>, names: Pair<st
   ];
 }
 
-/** Compares the endpoints at the highest load that both searches have tried. */
-function endpointsOf([before, after]: Pair<Measured>, unit: string): Pick<Comparison, "tables" | "leftOut"> {
+type Step = Measured["steps"][number];
+
+/**
+ * Picks a step of each search, at the highest common load that one of the targets sustains, because two saturated targets
+ * look alike. If neither sustains any, it picks the lowest.
+ */
+function commonStepsOf([before, after]: Pair<Measured>): Pair<Step> | undefined {
+  const gapOf = ([a, b]: Pair<Step>): number => weightOf({ before: a.load, after: b.load });
+  const isFair = (pair: Pair<Step>): boolean => {
+    const [lower, higher] = pair.toSorted((a, b) => a.load - b.load);
+    return gapOf(pair) <= Math.log(higher!.passed && !lower!.passed ? MAX_LOAD_RATIO_IF_PASSED : MAX_LOAD_RATIO);
+  };
   const pairs = before.steps
-    .flatMap((a) => after.steps.map((b) => ({ a, b, gap: weightOf({ before: a.load, after: b.load }) })))
-    .filter(({ gap }) => gap <= Math.log(MAX_LOAD_RATIO))
-    .sort((x, y) => y.a.load - x.a.load || x.gap - y.gap);
-  const { a, b } = pairs[0] ?? {};
+    .flatMap((a) => after.steps.map((b): Pair<Step> => [a, b]))
+    .filter(isFair)
+    .sort((x, y) => y[0].load - x[0].load || gapOf(x) - gapOf(y));
+  return pairs.find((pair) => pair.some(({ passed }) => passed)) ?? pairs.at(-1);
+}
+
+const loadsText = (pair: Pair<Step>): string => [...new Set(pair.map(({ load }) => loadText(load)))].join(" and ");
+
+function endpointsOf(limits: Pair<Measured>, unit: string): Pick<Comparison, "tables" | "leftOut"> {
+  const [a, b] = commonStepsOf(limits) ?? [];
   if (a?.endpoints === undefined || b?.endpoints === undefined) {
     const why = a === undefined ? "the searches tried no load in common" : "searches before 0.11 did not store them";
     return { tables: [], leftOut: `no endpoint could be compared, because ${why}` };
@@ -197,7 +221,8 @@ function endpointsOf([before, after]: Pair<Measured>, unit: string): Pick<Compar
     return [{ name, before: x.p95, after: y.p95, failed: [x, y].map(({ failed, requests }) => failed / requests) }];
   });
   const gapOf = ({ failed }: (typeof judged)[number]): number => Math.round(100 * Math.abs(failed[1]! - failed[0]!));
-  const shown = judged.sort((x, y) => gapOf(y) - gapOf(x) || weightOf(y) - weightOf(x)).slice(0, MAX_ENDPOINTS);
+  const changed = judged.filter((one) => gapOf(one) > 0 || weightOf(one) >= Math.log(MIN_CHANGE));
+  const shown = changed.sort((x, y) => gapOf(y) - gapOf(x) || weightOf(y) - weightOf(x)).slice(0, MAX_ENDPOINTS);
   const hasFailed = shown.some(({ failed }) => failed.some(Boolean));
   const rows = shown.map((one) => ({
     cells: [
@@ -209,9 +234,12 @@ function endpointsOf([before, after]: Pair<Measured>, unit: string): Pick<Compar
     tone: "" as const,
   }));
   const columns = ["endpoint", ...(hasFailed ? ["failed"] : []), "p(95) before", "p(95) after", "change"];
-  const rest = names.size - judged.length;
+  const [rest, at] = [names.size - judged.length, `at ${loadsText([a, b])} ${unit}`];
   return {
-    tables: [{ title: `${endpointsTitle(rows.length)}, at ${loadText(a.load)} ${unit}`, columns, rows }],
-    leftOut: rest === 0 ? "" : `${counted(rest, "endpoint")} had too few requests to be compared`,
+    tables: rows.length === 0 ? [] : [{ title: `${endpointsTitle(rows.length)}, ${at}`, columns, rows }],
+    leftOut: [
+      ...(rows.length === 0 && judged.length > 0 ? [`no endpoint changed ${at}`] : []),
+      ...(rest > 0 ? [`${counted(rest, "endpoint")} had too few requests to be compared`] : []),
+    ].join("; "),
   };
 }

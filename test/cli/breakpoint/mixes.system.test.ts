@@ -60,7 +60,7 @@ async function judge(seed, timed) {
   const timing = ["--step-duration", `${STEP_SECONDS}s`, "--recovery", "0s", "--workers", "1"];
   const { code, stdout, stderr } = await loadswarm("breakpoint", file, ...bounds, ...timing, "--json");
   timed(() => assert.equal(code, 0, stderr));
-  const { steps, range, unit, limitedBy } = JSON.parse(stdout);
+  const { steps, range, unit, limitedBy, endedBy } = JSON.parse(stdout);
   timed(() => {
     for (const step of steps)
       for (const journey of journeys) {
@@ -75,6 +75,9 @@ async function judge(seed, timed) {
     // A step passes as long as under 1 % of its requests fail.
     const limit = (load * capacity) / perSecond / 0.99;
     assert.ok(limitedBy === "target" && range[0] <= limit && limit <= range[1], `the limit is ${limit}\n${stderr}`);
+    // Whole users can force a wider range, and a busy machine has a wider margin.
+    const width = steps.some(({ sharedPauses }) => sharedPauses) ? 1.35 : 1.2;
+    if (kind === "rates" || endedBy === "precision") assert.ok(range[1] <= width * range[0], stderr);
   });
   assert.equal(unit, { both: "factor", users: "users" }[kind]);
   assert.ok(steps.length <= 10, stderr);

@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { afterPass, rangeOf, withinCeilings } from "../../../node/cli/breakpoint/range.ts";
-import { endingOf, limitRangeOf, nextLoad } from "../../../node/cli/breakpoint/search.ts";
+import { boundsOf, endingOf, nextLoad } from "../../../node/cli/breakpoint/search.ts";
 import { StepPlan } from "../../../node/cli/breakpoint/step-plan.ts";
 import { parseOrThrow } from "../../../node/loader/files/plan-file.ts";
+import { limitRangeOf } from "../../../node/summary/search-range.ts";
 import "../../../node/tools/table.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -23,7 +24,7 @@ function search(range, limit) {
   const steps = [];
   for (let rate; (rate = nextLoad(steps, range)) !== null;)
     steps.push({ rate, passed: rate <= limit, servedRate: rate });
-  return { steps, ending: endingOf(steps, range) };
+  return { steps, limits: limitRangeOf(steps, boundsOf(steps)), ending: endingOf(steps, range) };
 }
 
 it("every step keeps the mix within 5 %, and ten steps have the limit in their range", () =>
@@ -32,7 +33,7 @@ it("every step keeps the mix within 5 %, and ten steps have the limit in their r
     const scenarios = Array.from({ length: random.integer(2, 5) }, draw);
     const [range, { plan, document }] = [rangeFor(scenarios), parsed(scenarios)];
     const limit = range.planned * 0.2 * 100 ** random.next();
-    const { steps } = search(range, limit);
+    const { steps, limits, ending } = search(range, limit);
     for (const step of steps) {
       const written = JSON.parse(new StepPlan(plan, document, () => false).at(step.rate, range, 1000)).scenarios;
       const factors = scenarios.map((one, i) =>
@@ -40,14 +41,15 @@ it("every step keeps the mix within 5 %, and ten steps have the limit in their r
       );
       assert.ok(Math.max(...factors) / Math.min(...factors) < 1.05 && step.rate <= range.max, `${factors}`);
     }
-    const [from, to] = limitRangeOf(steps);
+    const [from, to] = limits;
+    if (ending === "precision") assert.ok(to <= 1.2 * from, `${from} to ${to}`);
     // No step can bound a limit that is near the maximum.
     const isBounded = to === null ? range.max < 1.1 * limit : limit < to;
     assert.ok(steps.length <= 10 && from <= limit && isBounded, `${from} to ${to} for ${limit}`);
   }));
 
-it("spends a step on the lower end of the range if the limit is just above a step of the rise", () => {
-  const [from, to] = limitRangeOf(search(rangeFor([rate(1)]), 502).steps);
+it("has a narrow range if the limit is just above a step of the rise", () => {
+  const [from, to] = search(rangeFor([rate(1)]), 502).limits;
   assert.ok(from > 450 && from <= 502 && to > 502 && to < 600, `${from} to ${to}`);
 });
 
