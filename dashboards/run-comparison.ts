@@ -145,7 +145,7 @@ const BOTH: readonly Column[] = [
   { name: "label", label: "label", widthPx: 130 },
   { name: "id", label: "run_id", widthPx: 240 },
   { name: "started", expr: ofBoth(started), unit: "dateTimeAsIso", widthPx: 160 },
-  { name: "state", label: "state", mappings: STATES, widthPx: 100 },
+  { name: "state", label: "state", mappings: STATES, widthPx: 150 },
   { name: "verdict", label: "result", mappings: VERDICTS, widthPx: 110 },
   { name: "p95", expr: ofBoth((side) => REPORTS[side].p95), unit: "s", widthPx: 80 },
   { name: "why", label: "headline" },

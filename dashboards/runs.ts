@@ -48,7 +48,7 @@ const COLUMNS: readonly Column[] = [
     unit: "dateTimeAsIso",
     widthPx: 160,
   },
-  { name: "state", label: "state", mappings: STATES, widthPx: 105 },
+  { name: "state", label: "state", mappings: STATES, widthPx: 150 },
   { name: "verdict", label: "result", mappings: VERDICTS, widthPx: 110 },
   { name: "p95", expr: ofEach(RUNS.p95), unit: "s", widthPx: 80 },
   {

@@ -99,7 +99,7 @@ function propertiesOf(column: Column): DynamicConfigValue[] {
     "custom.hidden": isHidden,
     "custom.width": widthPx,
     "custom.cellOptions":
-      isText || isColoured ? { type: isColoured ? "color-text" : "auto", wrapText: isText } : undefined,
+      isText || isColoured ? { type: isColoured ? "color-text" : "auto", wrapText: !isColoured } : undefined,
   };
   return Object.entries(properties).flatMap(([id, value]) => (value === undefined ? [] : { id, value }));
 }
