@@ -133,3 +133,66 @@ test("another method or path is another test, which is never better, worse or pa
     assert.deepEqual([trend.changes, trend.runs[3].leftOut, trend.runs[4].leftOut], [[], "is of another test", null]);
   }
 });
+
+const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
+const verdictsOf = ({ tables }, figure: RegExp): string[] =>
+  tables.flatMap(({ rows }) => rows.filter(({ cells }) => figure.test(cells[0])).map(({ cells }) => cells.at(-1)));
+
+test("a run that has not passed is not better than one that has, in either order", () => {
+  for (const [fault, word] of [
+    [crossed, "FAILED"],
+    [{ state: "stopped" }, "INCOMPLETE"],
+  ]) {
+    const [passed, faster] = [steady(), { ...steady({ level: 0.5 }), ...fault }];
+    const { answer, sides } = compareRuns([passed, faster]);
+    assert.notEqual(answer.tone, "good");
+    assert.match(answerText(answer), /^Not better than before: p\(95\) fell .*, but only the run before passed\.$/);
+    assert.match(sides[0].facts, /; PASSED$/);
+    assert.match(sides[1].facts, new RegExp(`; ${word}: .`));
+    assert.match(answerText(compareRuns([faster, passed]).answer), /^Partly .*, but only the run after passed\.$/);
+  }
+});
+
+test("with different loads, a run is better only under at least as much load", () => {
+  const loaded = (options) => {
+    const run = steady(options);
+    const iterations = { scheduled: options.rate * run.durationSeconds };
+    return { ...run, scenarios: { main: { ...run.scenarios.main, iterations } } };
+  };
+  const answerTo = (before, after) => answerText(compareRuns([loaded(before), loaded(after)]).answer);
+  const [high, low] = [{ rate: 500 }, { rate: 100 }];
+  assert.match(answerTo(high, { ...low, level: 0.5 }), /^Not comparable .*; the load fell from 500\/s to 100\/s\.$/);
+  assert.match(answerTo(low, { ...high, level: 2 }), /^Not comparable .*; the load rose from 100\/s to 500\/s\.$/);
+  assert.match(answerTo(low, { ...high, level: 0.5 }), /^Better .*; the load rose/);
+  assert.match(answerTo(high, { ...low, level: 2 }), /^Worse .*; the load fell/);
+  const comparison = compareRuns([loaded(high), loaded({ ...low, level: 0.5 })]);
+  assert.deepEqual(comparison.caveats, ["the run after had less load"]);
+  assert.deepEqual(new Set(verdictsOf(comparison, /^http_reqs|^http_req_duration/)), new Set(["other load"]));
+  assert.equal(verdictsOf(comparison, /^http_reqs/).length, 1);
+});
+
+test("the short times of failed requests are no improvement", () => {
+  const [good, fast] = [steady(), steady({ level: 0.01 })];
+  const broken = { ...fast, steps: {}, requests: { ...fast.requests, failed: fast.requests.total } };
+  const comparison = compareRuns([{ ...good, steps: {} }, broken]);
+  assert.match(answerText(comparison.answer), /^Worse than before: failed requests rose from 0.00% to 100.00%\.$/);
+  assert.deepEqual(new Set(verdictsOf(comparison, /^http_req_duration/)), new Set(["with failures"]));
+  assert.equal(compareRuns([broken, { ...good, steps: {} }]).answer.tone, "good");
+});
+
+test("a large rise that has too few samples is named, and the run is not plainly better", () => {
+  const [before, after] = [steady(), steady({ level: 0.5 })];
+  for (const { metrics } of [before, after]) metrics.http_req_duration.count = 250;
+  Object.assign(after.metrics.http_req_duration, { "p(99)": 2000, "p(99.9)": 2000 });
+  const { answer } = compareRuns([before, after]);
+  assert.equal(answer.tone, "warn");
+  assert.match(
+    answerText(answer),
+    /^Not clearly better than before: .*; p\(99\) rose from \S+ to 2s .* too few samples/,
+  );
+});
+
+test("a URL with another query is the counterpart of the URL", () => {
+  const { leftOut, caveats } = compareRuns([ofUrl("GET /x"), ofUrl("GET /x?big=1")]);
+  assert.deepEqual([leftOut, caveats], ["", ["the two runs requested different URLs"]]);
+});

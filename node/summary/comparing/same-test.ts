@@ -1,10 +1,13 @@
 // Decides whether two runs are of the same test, and whether they had the same load.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { counted } from "../format.ts";
 import { requestOf } from "../run-name.ts";
 
 /** Without `loadId`, two runs had the same load if their amounts differ by at most this factor, since peaks are sampled. */
 const MAX_LOAD_RATIO = 1.1;
+/** Mean loads that differ by less than this factor count as equal, since runs do not end at exactly the planned time. */
+const MAX_MEAN_RATIO = 1.02;
 /** With fewer points, the time series may have missed the peak of the VUs. */
 const MIN_POINTS_FOR_PEAK = 3;
 
@@ -37,13 +40,43 @@ export function isSameLoad(a: Summary, b: Summary): boolean {
   return amountsOf(a).every((amount, i) => areNear(amount, amounts[i]!));
 }
 
+/** Returns the mean arrivals per second and the mean users of a run. Each is 0 if no scenario sets it. */
+function meanLoadOf(summary: Summary): [rate: number, users: number] {
+  const { durationSeconds, vuTime } = summary;
+  const arrivals = scenarioLoadsOf(summary).reduce((sum, one) => sum + one.arrivals, 0);
+  const users = (vuTime?.plannedSeconds ?? 0) / durationSeconds || (arrivals > 0 ? 0 : peakOf(summary, "vus"));
+  return [arrivals / durationSeconds || 0, users];
+}
+
+/** Returns true if `a` had at least the load of `b`, on average and at its peak. Users and rates compare by their requests. */
+export function hasAsMuchLoad(a: Summary, b: Summary): boolean {
+  const [ofA, ofB] = [meanLoadOf(a), meanLoadOf(b)];
+  const haveSameUnits = ofA.some(Boolean) && ofA.every((amount, i) => amount > 0 === ofB[i]! > 0);
+  if (!haveSameUnits) return a.requests.rate * MAX_MEAN_RATIO >= b.requests.rate;
+  return (["target", "plannedVUs"] as const).every((field, i) => {
+    const [x, y] = [peakOf(a, field), peakOf(b, field)];
+    return ofA[i]! * MAX_MEAN_RATIO >= ofB[i]! && (x >= y || areNear(x, y));
+  });
+}
+
+/** Describes the mean load of a run, as in `50/s and 4 users`. */
+export function loadText(summary: Summary): string {
+  const rounded = (amount: number): number => Number(amount.toFixed(amount < 1 ? 3 : 1));
+  const [rate, users] = meanLoadOf(summary).map(rounded) as [number, number];
+  const parts = [...(rate > 0 ? [`${rate}/s`] : []), ...(users > 0 ? [counted(users, "user")] : [])];
+  return parts.join(" and ") || `${rounded(summary.requests.rate)} requests/s`;
+}
+
+function peakOf({ series }: Summary, field: "target" | "plannedVUs" | "vus"): number {
+  return series.reduce((max, point) => Math.max(max, point[field] ?? 0), 0);
+}
+
 /** Returns the numbers that show the load of a run in the summaries of earlier releases. */
-function amountsOf({ series, scenarios, iterations, vuTime }: Summary): number[] {
-  const peakOf = (field: "target" | "plannedVUs" | "vus"): number =>
-    series.reduce((max, point) => Math.max(max, point[field] ?? 0), 0);
+function amountsOf(summary: Summary): number[] {
+  const { series, scenarios, iterations, vuTime } = summary;
   const isFixed = Object.values(scenarios).every(({ executor }) => executor.endsWith("-iterations"));
-  if (isFixed) return [iterations.scheduled, series.length < MIN_POINTS_FOR_PEAK ? 0 : peakOf("vus")];
-  return [peakOf("target"), peakOf("plannedVUs"), vuTime?.plannedSeconds ?? 0];
+  if (isFixed) return [iterations.scheduled, series.length < MIN_POINTS_FOR_PEAK ? 0 : peakOf(summary, "vus")];
+  return [peakOf(summary, "target"), peakOf(summary, "plannedVUs"), vuTime?.plannedSeconds ?? 0];
 }
 
 /** 0 stands for an amount that is unknown, such as the VUs in a summary of 0.1.0. */

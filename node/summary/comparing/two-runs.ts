@@ -18,6 +18,7 @@ import {
 } from "../change-view.ts";
 import { counted, duration } from "../format.ts";
 import { warningsOf, warningText } from "../judging/findings.ts";
+import { verdictOf as ownVerdictOf } from "../judging/verdict.ts";
 import { runName } from "../run-name.ts";
 import { endpointsOf, rowName } from "../selection.ts";
 import {
@@ -33,9 +34,9 @@ import {
   verdictOf,
 } from "./answer.ts";
 import { judgeBy, notesOnWarmUp } from "./baseline.ts";
-import { compare } from "./comparison.ts";
+import { compare, DOUBLING } from "./comparison.ts";
 import { whySpoiled } from "./run-figures.ts";
-import { isSameLoad, sendsTheSame } from "./same-test.ts";
+import { hasAsMuchLoad, isSameLoad, loadText, sendsTheSame, withoutOrigin } from "./same-test.ts";
 
 /** The table of the whole run has at most this many rows, which only a test's own metrics, groups and checks exceed. */
 const MAX_FIGURES = 12;
@@ -51,10 +52,11 @@ export function compareRuns(runs: Pair<Summary>): Omit<Comparison, "charts"> {
   const all = compare(before, after);
   // The only endpoint of a test has the figures of the whole run.
   const hasOneEndpoint = runs.every((one) => Object.keys(endpointsOf(one)).length === 1);
-  const changes = all
-    .filter((one) => !hasOneEndpoint || endpointOf(one) === undefined)
-    // A rate that the test has set says nothing about the target.
-    .filter((one) => isSameLoad(before, after) || one.statistic !== "rate" || isOfFailures(one));
+  const changes = all.filter((one) => !hasOneEndpoint || endpointOf(one) === undefined);
+  const isOneRequest = hasOneEndpoint && sendsTheSame(before, after);
+  const tableOf = (title: string, some: readonly Change[]): ComparisonTable => {
+    return { title, columns: CHANGE_COLUMNS, rows: some.map((one) => rowOf(one, runs, all)) };
+  };
   const endpoints = mostChanged(changes);
   const shown = endpoints.slice(0, MAX_ENDPOINTS);
   const others = changes.filter(
@@ -68,21 +70,99 @@ export function compareRuns(runs: Pair<Summary>): Omit<Comparison, "charts"> {
   return {
     title: titleOf(names),
     answer: answerOf(runs, names, changes),
-    caveats: caveatsOf(runs),
+    caveats: caveatsOf(runs, isOneRequest),
     sides: runs.map(sideOf),
-    tables: [tableOf(endpointsTitle(shown.length), shown, after), tableOf("The whole run", whole.shown, after)],
-    details: tableOf("Other figures", selectChanges(rest, MAX_DETAILS).shown, after),
+    tables: [tableOf(endpointsTitle(shown.length), shown), tableOf("The whole run", whole.shown)],
+    details: tableOf("Other figures", selectChanges(rest, MAX_DETAILS).shown),
     leftOut: [
       ...(moreChanged > 0 ? [`${counted(moreChanged, "more endpoint")} changed`] : []),
       ...(whole.leftOut > 0 ? [`${counted(whole.leftOut, "more figure")} changed less`] : []),
       ...unjudgedTexts(changes),
-      ...(unshared > 0 ? [`${counted(unshared, "endpoint")} had no counterpart`] : []),
+      ...(unshared > 0 && !isOneRequest ? [`${counted(unshared, "endpoint")} had no counterpart`] : []),
     ].join("; "),
     moved: judgeBy(after, { baselines: [before], ofNoise: [[before]] }, null).moved ?? [],
   };
 }
 
-function answerOf([before, after]: Pair<Summary>, names: Pair<string>, changes: readonly Change[]): Answer {
+const RELATIONS = {
+  better: ["good", "better than"],
+  worse: ["bad", "worse than"],
+  mixed: ["warn", "partly better and partly worse than"],
+  same: ["", "not clearly different from"],
+  unsure: ["warn", "not clearly better than"],
+  notPassed: ["warn", "not better than"],
+  otherLoad: ["warn", "not comparable with"],
+  otherTest: ["warn", "another test than"],
+} as const;
+
+interface Finding {
+  readonly relation: keyof typeof RELATIONS;
+  readonly evidence: string;
+}
+
+/** Starts from what the figures say, and takes back what the loads, the verdicts or the unjudged figures put in doubt. */
+function answerOf(runs: Pair<Summary>, names: Pair<string>, changes: readonly Change[]): Answer {
+  const [before, after] = runs;
+  const telling = changes.filter((one) => !isSetRate(one, runs) && !isTimeOfFailures(one, changes));
+  const found = findingOf(runs, telling);
+  if (found === null) return { tone: "", verdict: "No answer", evidence: "the runs have no figure in common" };
+  let { relation, evidence } = found;
+  if (relation !== "otherTest") {
+    const isDecided = relation === "better" || relation === "worse";
+    if (isDecided && isHelpedByLoad(runs, relation === "worse")) relation = "otherLoad";
+    const [hadPassed, hasPassed] = runs.map((one) => ownVerdictOf(one).word === "PASSED");
+    if (hadPassed !== hasPassed && relation !== (hasPassed ? "better" : "worse")) {
+      evidence += `${relation === "mixed" ? ";" : ", but"} only the run ${ROLES[Number(hasPassed)]} passed`;
+      if (relation === "better") relation = "notPassed";
+      if (relation === "worse") relation = "mixed";
+    }
+    const [rise] = byInterest(telling.filter((one) => !isJudged(one) && one.isWorse && weightOf(one) >= DOUBLING));
+    if (rise !== undefined && relation !== "worse") {
+      const text = rowName(plainText(rise), after);
+      evidence += `${evidence.includes(text) ? "" : `; ${text}`}, with too few samples to be judged`;
+      if (relation === "better") relation = "unsure";
+    }
+    if (!isSameLoad(before, after)) evidence += `; ${loadChangeText(runs)}`;
+  }
+  const [tone, phrase] = RELATIONS[relation];
+  return { tone, verdict: verdictOf(names, phrase), evidence };
+}
+
+/** A rate that the test has set says nothing about the target. */
+const isSetRate = (one: Change, runs: Pair<Summary>): boolean =>
+  one.statistic === "rate" && !isOfFailures(one) && !isSameLoad(...runs);
+
+/** Returns true if the run that did better had less load than the other. */
+function isHelpedByLoad([before, after]: Pair<Summary>, isWorse: boolean): boolean {
+  return !isSameLoad(before, after) && !(isWorse ? hasAsMuchLoad(before, after) : hasAsMuchLoad(after, before));
+}
+
+/** Returns the change in the failures of the requests whose time `one` is, if the faster run had clearly more of them. */
+function failuresBehind({ metric, isWorse }: Change, changes: readonly Change[]): Change | undefined {
+  if (!metric.startsWith("http_req_duration")) return undefined;
+  const wanted = metric.replace("http_req_duration", "http_req_failed");
+  return changes.find((one) => one.metric === wanted && isClear(one) && one.isWorse !== isWorse);
+}
+
+/** If most requests of the faster run failed, its times are those of errors. */
+function isTimeOfFailures(one: Change, changes: readonly Change[]): boolean {
+  const failures = failuresBehind(one, changes);
+  return failures !== undefined && Math.max(failures.before, failures.after) > 0.5;
+}
+
+/** Returns the index of the run that had less load, or -1 if neither had clearly less. */
+function lighterOf([before, after]: Pair<Summary>): number {
+  const hasEnough = [hasAsMuchLoad(before, after), hasAsMuchLoad(after, before)];
+  return hasEnough[0] === hasEnough[1] ? -1 : hasEnough.indexOf(false);
+}
+
+function loadChangeText(runs: Pair<Summary>): string {
+  const [from, to] = runs.map(loadText);
+  if (from === to) return `both loads were ${to} on average`;
+  return `the load ${["rose", "fell"][lighterOf(runs)] ?? "went"} from ${from} to ${to}`;
+}
+
+function findingOf([before, after]: Pair<Summary>, changes: readonly Change[]): Finding | null {
   const ranked = byInterest(changes);
   const [worse, better] = [true, false].map((isWorse) => ranked.find((one) => isClear(one) && one.isWorse === isWorse));
   const textOf = (one: Change): string => rowName(plainText(one), after) + spreadText(one, changes);
@@ -90,23 +170,20 @@ function answerOf([before, after]: Pair<Summary>, names: Pair<string>, changes: 
     ranked.find((one) => isJudged(one) && one.metric.endsWith("_duration")) ??
     ranked.find((one) => one.statistic === "med");
   const first = worse ?? better ?? time ?? ranked[0];
-  if (first === undefined) return { tone: "", verdict: "No answer", evidence: "the runs have no figure in common" };
-  if (!sendsTheSame(before, after))
-    return { tone: "warn", verdict: verdictOf(names, "another test than"), evidence: textOf(first) };
+  if (first === undefined) return null;
+  if (!sendsTheSame(before, after)) return { relation: "otherTest", evidence: textOf(first) };
   if (worse !== undefined && better !== undefined) {
     // Requests that fail are often fast, so shorter times do not make up for them.
     const isWorse = isOfFailures(worse) && !isOfFailures(better);
     const [lead, other] = isWorse ? [worse, better] : (byInterest([worse, better]) as [Change, Change]);
-    const verdict = verdictOf(names, isWorse ? "worse than" : "partly better and partly worse than");
-    return { tone: isWorse ? "bad" : "warn", verdict, evidence: `${textOf(lead)}, but ${textOf(other)}` };
+    return { relation: isWorse ? "worse" : "mixed", evidence: `${textOf(lead)}, but ${textOf(other)}` };
   }
   if (isClear(first)) {
-    const [tone, relation] = first.isWorse ? (["bad", "worse than"] as const) : (["good", "better than"] as const);
     const also = isOfFailures(first) && time !== undefined && isClear(time) ? `, and ${textOf(time)}` : "";
-    return { tone, verdict: verdictOf(names, relation), evidence: textOf(first) + also };
+    return { relation: first.isWorse ? "worse" : "better", evidence: textOf(first) + also };
   }
   const doubt = first.before === first.after || first.isChance === false ? "" : ", which may be chance";
-  return { tone: "", verdict: verdictOf(names, "not clearly different from"), evidence: plainText(first) + doubt };
+  return { relation: "same", evidence: plainText(first) + doubt };
 }
 
 /** Says in how many endpoints the times or the failures have moved like those of the whole run. */
@@ -129,17 +206,25 @@ function mostChanged(changes: readonly Change[]): Change[] {
   return Array.from(Map.groupBy(ranked, endpointOf).values(), ([first]) => first!);
 }
 
-function tableOf(title: string, changes: readonly Change[], summary: Summary): ComparisonTable {
-  const rows = changes.map((one) => ({
-    cells: changeCells(one).with(0, rowName(figureName(one), summary)),
-    tone: changeRow(one).tone,
-  }));
-  return { title, columns: CHANGE_COLUMNS, rows };
+/** A row is neither better nor worse if the load or the failures may have caused its change. */
+function rowOf(one: Change, runs: Pair<Summary>, changes: readonly Change[]): ComparisonTable["rows"][number] {
+  const cells = changeCells(one).with(0, rowName(figureName(one), runs[1]));
+  const { tone } = changeRow(one);
+  if (tone === "") return { cells, tone };
+  if (isSetRate(one, runs) || isHelpedByLoad(runs, one.isWorse))
+    return { cells: cells.with(-1, "other load"), tone: "" };
+  const isOfErrors = one.isWorse ? isTimeOfFailures(one, changes) : failuresBehind(one, changes) !== undefined;
+  return isOfErrors ? { cells: cells.with(-1, "with failures"), tone: "" } : { cells, tone };
 }
 
-function caveatsOf([before, after]: Pair<Summary>): string[] {
+function caveatsOf(runs: Pair<Summary>, isOneRequest: boolean): string[] {
+  const [before, after] = runs;
+  const lighter = ROLES[lighterOf(runs)];
+  const ofLoad = lighter === undefined ? "the two runs had different loads" : `the run ${lighter} had less load`;
+  const [first, second] = runs.map((one) => withoutOrigin(Object.keys(endpointsOf(one))[0] ?? ""));
   return [
-    ...(isSameLoad(before, after) ? [] : ["the two runs had different loads"]),
+    ...(isSameLoad(before, after) ? [] : [ofLoad]),
+    ...(isOneRequest && first !== second ? ["the two runs requested different URLs"] : []),
     ...[before, after].flatMap((one, i) => {
       const why = whySpoiled(one);
       return why === null ? [] : [`the run ${ROLES[i]} ${why}, so its figures may not be the target's`];
@@ -153,10 +238,12 @@ function sideOf(summary: Summary, i: number): Side {
   const missing = agents.coverage < 1 ? `; ${agents.reported} of ${agents.planned} agents reported` : "";
   const caveat =
     generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may distort the results`;
+  const { word, reasons } = ownVerdictOf(summary);
+  const verdict = word === "PASSED" ? word : `${word}: ${reasons[0]}`;
   return {
     role: ROLES[i]!,
     name: runName(summary),
-    facts: `run ${run}, ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}`,
+    facts: `run ${run}, ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}; ${verdict}`,
     warnings: warningsOf(summary).map(warningText),
   };
 }

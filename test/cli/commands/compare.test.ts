@@ -31,7 +31,7 @@ test("compare shows what changed and by how much", async () => {
   assert.equal(code, 0);
   assert.match(
     out,
-    /^Worse than before: p\(95\) rose from 10ms to 12ms \(\+20%\)\.\n\nbefore {2}movies-baseline: run \S+, finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may distort the results\nafter /,
+    /^Worse than before: p\(95\) rose from 10ms to 12ms \(\+20%\)\.\n\nbefore {2}movies-baseline: run \S+, finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may distort the results; PASSED\nafter /,
   );
   assert.match(out, /^http_req_duration med +10ms +12ms +\+20% +\+19% to \+21% +worse$/m);
   assert.match(out, /^http_req_failed rate +0\.013% +0\.013% +- +- +same$/m);
