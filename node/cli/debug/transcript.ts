@@ -54,6 +54,8 @@ export class Transcript implements Observer {
   #open: Begun[] = [];
   /** The latest requests that were sent together. If the test fails outside a step, they are the likely cause. */
   #latest: Begun[] = [];
+  /** The step of each response, since a script may check a response after it has sent further requests. */
+  readonly #answered = new WeakMap<Exchange, Begun>();
   /** The step that the most recently printed lines belong to. */
   #current: Begun | null = null;
   /** The titles of the sections that have failed. */
@@ -152,6 +154,7 @@ export class Transcript implements Observer {
       this.#open.find((one) => one.step.name === step.name) ??
       this.#begin(step);
     this.#open = this.#open.filter((one) => one !== begun);
+    this.#answered.set(exchange, begun);
     this.#resume(begun);
     count(this.#tallies.request, !isFailed);
     begun.isAnswered = error === null;
@@ -166,12 +169,12 @@ export class Transcript implements Observer {
     ]);
   }
 
-  onCheck(given: string, passed: boolean, actual: string | null): void {
+  onCheck(given: string, passed: boolean, actual: string | null, checked: Exchange | null = null): void {
     count(this.#tallies.check, passed);
     const step = this.#step;
     // A script's check belongs to no step, so print only its name and result.
     if (step === undefined) {
-      if (!passed) this.#revealLatest();
+      if (!passed) this.#revealChecked(checked);
       if (!passed || this.#isVerbose) this.#print([`  ${passed ? "✓" : "✗"} check ${this.#style.masking.text(given)}`]);
       return;
     }
@@ -283,6 +286,13 @@ export class Transcript implements Observer {
     begun.held = null;
     this.#pending.unshift(() => held);
     this.#current = begun;
+  }
+
+  #revealChecked(exchange: Exchange | null): void {
+    const begun = exchange === null ? undefined : this.#answered.get(exchange);
+    if (begun === undefined) return this.#revealLatest();
+    this.#reveal(begun);
+    this.#resume(begun);
   }
 
   /** If one of the latest requests has failed itself, it explains the failure. */

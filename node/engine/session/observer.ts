@@ -20,8 +20,8 @@ export interface Observer {
   onUnsent(step: ObservedStep, kind: ErrorKind, reason: string): void;
   /** The exchange has its headers, its body and its timings. It is also reported if it ended with an error. */
   onResponse(step: ObservedStep, exchange: Exchange, isFailed: boolean): void;
-  /** `actual` is the value that was checked, or null if no complete response arrived. */
-  onCheck(name: string, passed: boolean, actual: string | null): void;
+  /** `actual` is the value that was checked, or null if no complete response arrived. A script gives what it `checked`, if known. */
+  onCheck(name: string, passed: boolean, actual: string | null, checked?: Exchange | null): void;
   /** The value is null if the capture found nothing, and `nearest` may then say what the response has instead. */
   onCapture(variable: string, value: string | null, problem?: string | null, nearest?: string): void;
   /** Called when a call that the test times with `measure` has ended. */

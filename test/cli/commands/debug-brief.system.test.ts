@@ -62,6 +62,29 @@ it("a request is shown in full if its status, a check or a capture fails, also a
   assert.deepEqual(out.match(/(?<=✓ GET )\/\w+/g)!.sort(), ["/a", "/b", "/c"]);
 });
 
+it("a script's failed check shows the response that it checked, and not the latest", async () => {
+  const script = `import http from "k6/http";
+    import { check } from "k6";
+    export default function () {
+      const [whole, part] = [http.get("${target.origin}/whole"), http.get("${target.origin}/part")];
+      http.get("${target.origin}/later");
+      check(whole, { first: () => false });
+      check(part.json(), { second: () => false });
+      check(whole, { third: () => false });
+    }`;
+  const { out, bodies } = await debugged("earlier.js", script);
+  assert.deepEqual(bodies, ["/whole", "/part"]);
+  assertLines(
+    out,
+    "> GET /whole",
+    "✗ check first",
+    "> GET /part",
+    "✗ check second",
+    /whole \(continued/,
+    "✗ check third",
+  );
+});
+
 it("a script's failed check or exception shows the request before it", async () => {
   const script = `import http from "k6/http";
     import { check } from "k6";

@@ -21,4 +21,8 @@ export class Checkable {
     value.#operation.explainFailedCheck(name, value.#request, value.#exchange);
     return true;
   }
+
+  static exchangeOf(value: unknown): Exchange | null {
+    return typeof value === "object" && value !== null && #exchange in value ? value.#exchange : null;
+  }
 }

@@ -194,9 +194,7 @@ export class Response extends LazyFields {
    * the script has just taken from it. Returns false if it is neither.
    */
   static explainFailedCheck(value: unknown, name: string, { session }: Vu): boolean {
-    const isObject = typeof value === "object" && value !== null;
-    const mayBePart = isObject || typeof value === "string";
-    const response = isObject && #transfer in value ? value : mayBePart ? Response.#sourceOf(value, session) : null;
+    const response = Response.#sourceOf(value, session);
     if (response === null) return false;
     const answer = response.#answer();
     const transfer = response.#transfer!;
@@ -208,7 +206,16 @@ export class Response extends LazyFields {
     return true;
   }
 
+  /** Returns the exchange of a response, or of the part of its body that was read last. */
+  static exchangeOf(value: unknown, { session }: Vu): Exchange | null {
+    const response = Response.#sourceOf(value, session);
+    return response === null ? null : (response.#transfer?.exchange ?? null);
+  }
+
   static #sourceOf(part: unknown, session: Vu["session"]): Response | null {
+    const isObject = typeof part === "object" && part !== null;
+    if (isObject && #transfer in part) return part;
+    if (!isObject && typeof part !== "string") return null;
     const isOwn = lastRead !== null && lastRead.#transfer?.exchange?.actor === session?.actor;
     return isOwn && part === lastRead!.#lastPart ? lastRead : null;
   }

@@ -93,7 +93,7 @@ function newCheckSlot(tags: TagSet, name: string, check: unknown): number {
 function record(vu: Vu, tags: TagSet, slot: number, name: string, value: unknown, result: unknown): boolean {
   const passed = Boolean(result);
   tags.table.recorder.hit(slot, passed);
-  tags.table.observer?.onCheck(name, passed, null);
+  tags.table.observer?.onCheck(name, passed, null, Response.exchangeOf(value, vu) ?? Checkable.exchangeOf(value));
   if (!passed) explain(vu, value, name);
   return passed;
 }
