@@ -13,7 +13,7 @@ import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { type Ceiling, plannedExcesses } from "../plan/schedule/ceilings.ts";
 import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
-import type { Ramp } from "../plan/schedule/scaling.ts";
+import { ofPublished } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
@@ -22,7 +22,7 @@ import type { CheckedConfig } from "./config/config.ts";
 import { type Logger } from "./log.ts";
 import { memberViews } from "./member-view.ts";
 import type { PendingLoad } from "./pending-load.ts";
-import { checkCeilings, checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
+import { checkCeilings, checkFactor, checkPublishRequest, type LoadChange, stepOf } from "./permission.ts";
 import { readPlan } from "./read-plan.ts";
 import { KEY_REUSED, KEY_SPENT, NoQuorumError, notScaled, overCeiling, TOO_MANY_RUNS, unexpected } from "./refusals.ts";
 import type { Results } from "./results.ts";
@@ -215,43 +215,23 @@ export class Commands {
   }
 
   /**
-   * Sets the rate of a run to `factor` times its planned rate. Resolves to the time at which the change takes effect,
-   * or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING or UNREACHABLE.
+   * Changes the load of a run. Both factors are multiples of the load with which it was published. `fromMs` is when the
+   * change takes effect, or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE,
+   * KEY_MISSING or UNREACHABLE.
    */
-  async scale(
-    run: string,
-    factor: number,
-    by?: string,
-    ramp?: Omit<Ramp, "from">,
-  ): Promise<{ readonly fromMs: number | null }> {
-    checkFactor(this.#options.results.recordOf(run), factor, this.#options.operators);
-    checkCeilings(this.#options.results.recordOf(run), { factor, ramp }, this.#clock.nowMs());
-    const reply = await this.#shell.request({ kind: "scale", run, factor, ramp, by });
+  async scale(run: string, change: LoadChange, by?: string): Promise<{ factor: number; fromMs: number | null }> {
+    const [record, nowMs] = [this.#options.results.recordOf(run), this.#clock.nowMs()];
+    const step = stepOf(record, change, nowMs);
+    checkFactor(record, step.factor, this.#options.operators);
+    checkCeilings(record, step, nowMs);
+    const reply = await this.#shell.request({ kind: "scale", run, ...step, by });
     if (reply.kind === "unknownRun") throw this.#options.results.unknownRun(run);
     if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");
     if (reply.kind === "notScaled") throw notScaled(run, reply.because);
     if (reply.kind !== "scaled") throw unexpected(reply);
+    const factor = "factor" in change ? change.factor : ofPublished(record.spec.plan, step.factor);
     this.#options.log.info({ run, factor }, "the rate of a run was changed");
-    return reply;
-  }
-
-  /** Ramps a run to `vus` VUs in the whole swarm and keeps it there. Throws the same errors as `scale`. */
-  async ramp(
-    run: string,
-    vus: number,
-    spawnRate: number,
-    by?: string,
-  ): Promise<{ factor: number; fromMs: number | null }> {
-    const { factor, ramp } = rampOf(this.#options.results.recordOf(run), vus, spawnRate, this.#clock.nowMs());
-    return { factor, fromMs: (await this.scale(run, factor, by, ramp)).fromMs };
-  }
-
-  /**
-   * Returns the factor that brings a run to a number of VUs, or of iterations per second, in the whole swarm. Throws
-   * RUN_UNKNOWN or RUN_FIXED.
-   */
-  factorFor(run: string, level: Parameters<typeof factorOf>[1]): number {
-    return factorOf(this.#options.results.recordOf(run), level, this.#clock.nowMs());
+    return { factor, fromMs: reply.fromMs };
   }
 
   #refusalOf(reply: Reply): Published {

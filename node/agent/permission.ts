@@ -7,7 +7,15 @@ import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
 import { timedPlanOf } from "../core/runs/sequence-record.ts";
 import { plannedExcesses, type Scaled } from "../plan/schedule/ceilings.ts";
-import { factorFor, MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
+import {
+  factorFor,
+  MAX_FACTOR,
+  ofPublished,
+  ofWritten,
+  type Ramp,
+  rampTo,
+  whyNotScaled,
+} from "../plan/schedule/scaling.ts";
 import { withoutCode } from "../plan/script-settings.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
@@ -65,15 +73,16 @@ export function checkPublishRequest(
 }
 
 /**
- * Checks that a run may be scaled by `factor`. Throws USAGE, RUN_FIXED, or KEY_MISSING if the factor would exceed the
+ * Checks that a run may be scaled to `factor` times its scenarios as written. Throws USAGE, RUN_FIXED, or KEY_MISSING if the factor would exceed the
  * rate that an operator signed.
  */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
+  const [asked, max] = [factor, MAX_FACTOR].map((one) => ofPublished(spec.plan, one));
   if (!(factor >= 0 && factor <= MAX_FACTOR))
-    throw usageError(`the factor ${factor} is out of range`, `choose a factor from 0 to ${MAX_FACTOR}`);
+    throw usageError(`the factor ${asked} is out of range`, `choose a factor from 0 to ${max}`);
   const why = whyNotScaled(spec.plan, factor);
   if (why !== null)
-    throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");
+    throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${asked}: ${why}`, "publish another plan");
   const refusal = operators.refusalOfFactor(factor, spec.plan);
   if (refusal === null) return;
   const hint =
@@ -90,24 +99,30 @@ export function checkCeilings(run: RunRecord, change: Omit<Scaled, "fromMs">, no
   throw new LoadswarmError("RUN_FIXED", message, CEILING_ADVICE);
 }
 
-/** Returns the factor that brings a run to a number of VUs, or of iterations per second. Throws RUN_FIXED. */
-export function factorOf(run: RunRecord, level: Parameters<typeof factorFor>[1], nowMs: number): number {
-  const factor = factorFor(timedPlanOf(run), level, elapsedMs(run, nowMs));
-  if (typeof factor === "string") throw notScalable(run, factor);
-  return factor;
-}
+/** A multiple of the published load, or the VUs or iterations per second of the whole swarm. */
+export type LoadChange =
+  | { readonly factor: number }
+  | { readonly vus: number }
+  | { readonly vus: number; readonly spawnRate: number }
+  | { readonly rate: number };
 
-/** Returns the change that ramps a run to a number of VUs. Throws RUN_FIXED. */
-export function rampOf(
+/** Returns the scaling step that makes a change. Throws RUN_FIXED. */
+export function stepOf(
   run: RunRecord,
-  vus: number,
-  spawnRate: number,
+  change: LoadChange,
   nowMs: number,
-): { factor: number; ramp: Omit<Ramp, "from"> } {
-  const found = rampTo(timedPlanOf(run), vus, elapsedMs(run, nowMs));
+): { factor: number; ramp?: Omit<Ramp, "from"> } {
+  if ("factor" in change) return { factor: ofWritten(run.spec.plan, change.factor) };
+  const [plan, atMs] = [timedPlanOf(run), elapsedMs(run, nowMs)];
+  if (!("spawnRate" in change)) {
+    const factor = factorFor(plan, change, atMs);
+    if (typeof factor === "string") throw notScalable(run, factor);
+    return { factor };
+  }
+  const found = rampTo(plan, change.vus, atMs);
   if (typeof found === "string") throw notScalable(run, found);
   const { factor, ...ramp } = found;
-  return { factor, ramp: { ...ramp, spawnRate } };
+  return { factor, ramp: { ...ramp, spawnRate: change.spawnRate } };
 }
 
 function elapsedMs({ control }: RunRecord, nowMs: number): number {

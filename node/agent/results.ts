@@ -12,6 +12,7 @@ import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Network } from "../mesh/network.ts";
+import { ofPublished } from "../plan/schedule/scaling.ts";
 import { maskUrl } from "../plan/syntax/secrets.ts";
 import { requestOfPlan } from "../plan/url-test.ts";
 import { withGrafanaLink } from "../summary/grafana-link.ts";
@@ -231,7 +232,7 @@ export class Results {
         ...(run.spec.plan.label !== undefined && { label: run.spec.plan.label }),
         state: runStateAt(run, now),
         startsAt: timeText(run.control.startAtMs),
-        factor: factorNow(run, now),
+        factor: ofPublished(run.spec.plan, factorNow(run, now)),
         ...ownerOf(run.control),
         ...this.waitingOf(run.spec.id),
         ...leftOutOf(run, this.#shell.machine, now),

@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Published } from "../agent/commands.ts";
+import type { LoadChange } from "../agent/permission.ts";
 import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import { orElse } from "../common/or-else.ts";
@@ -217,12 +218,7 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
     async (request) => {
       const { run } = request.params;
       const change = changeIn(String(request.body ?? ""));
-      if ("spawnRate" in change) {
-        const { factor, fromMs } = await agent().commands.ramp(run, change.vus, change.spawnRate, userOf(request));
-        return { run, factor, from: timeText(fromMs) };
-      }
-      const factor = "factor" in change ? change.factor : agent().commands.factorFor(run, change);
-      const { fromMs } = await agent().commands.scale(run, factor, userOf(request));
+      const { factor, fromMs } = await agent().commands.scale(run, change, userOf(request));
       return { run, factor, from: timeText(fromMs) };
     },
   );
@@ -240,14 +236,8 @@ function stopIn(request: FastifyRequest): StopOptions {
   throw usageError('"graceful" must be true or false', 'nothing was stopped; send {"graceful": true} or no body');
 }
 
-type Change =
-  | { readonly factor: number }
-  | { readonly vus: number }
-  | { readonly vus: number; readonly spawnRate: number }
-  | { readonly rate: number };
-
 /** Reads a body such as `{"factor": 2}`, `{"vus": 50}` or `{"rate": 200}`. Throws USAGE for any other body. */
-function changeIn(body: string): Change {
+function changeIn(body: string): LoadChange {
   try {
     const { factor, vus, rate, spawnRate, ...others } = JSON.parse(body);
     const isAlone = [factor, vus, rate].filter((one) => one !== undefined).length + Object.keys(others).length === 1;

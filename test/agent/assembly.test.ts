@@ -94,7 +94,7 @@ it("no plan and no change of the rate is accepted without a quorum, whatever the
     await assert.rejects(agent.commands.publish(textOf(more), null), NoQuorumError);
     assert.equal(inputs.at(-1).needsQuorum, true);
   }
-  await assert.rejects(agent.commands.scale("r", 0.5), NoQuorumError);
+  await assert.rejects(agent.commands.scale("r", { factor: 0.5 }), NoQuorumError);
 });
 
 it("a run starts later if load threads are slow to start, but by at most 10 s", async (t) => {

@@ -116,7 +116,7 @@ for (const [name, contentOf, expected, flags, ownCommand, needs = {}] of [
       });
   });
 
-it("an upload takes both flags, and a later scale replaces the factor", async () => {
+it("an upload takes both flags, and a later scale multiplies the published load", async () => {
   await using target = await startTarget();
   const body = new FormData();
   body.set("source", `${target.url}/`);
@@ -125,8 +125,42 @@ it("an upload takes both flags, and a later scale replaces the factor", async ()
   const listed = async () =>
     (await (await fetch(`${agents[1].apiUrl}/api/v1/runs`)).json()).runs.find((one) => one.run === run);
   await until("the run sends", () => target.seen.length > 0);
-  assert.partialDeepStrictEqual(await listed(), { factor: 3, label: LABEL });
-  assert.equal((await loadswarm("scale", run, "--factor", "2", "--to", agents[0].apiUrl)).code, 0);
-  await until("the other agent has the new factor", async () => (await listed()).factor === 2);
+  assert.partialDeepStrictEqual(await listed(), { factor: 1, label: LABEL });
+  const summary = async () => (await fetch(`${agents[1].apiUrl}/api/v1/runs/${run}`)).json();
+  assert.deepEqual((await summary()).changes, []);
+  for (const [flag, value, factor, rate] of [
+    ["--factor", "0.4", 0.4, 6],
+    ["--rate", "30", 2, 30],
+    ["--factor", "1", 1, 15],
+  ]) {
+    const { stdout } = await loadswarm("scale", run, flag, value, "--json", "--to", agents[0].apiUrl);
+    assert.equal(JSON.parse(stdout).factor, factor);
+    await until("the other agent has the new factor", async () => (await listed()).factor === factor);
+    await until(`the rate is ${rate}/s`, async () => (await summary()).scenarios.default.target === rate);
+    assert.equal((await summary()).changes.at(-1).factor, factor);
+  }
+  assert.equal((await loadswarm("scale", run, "--factor", "500", "--to", agents[0].apiUrl)).code, 104);
   assert.equal((await loadswarm("stop", run, "--to", agents[0].apiUrl)).code, 0);
+});
+
+it("a factor that changes the mix of Locust's classes gives a warning", LOCUST_2, async () => {
+  await using target = await startTarget();
+  const file = join(folder, "weights.py");
+  const other = "class Heavy(User):\n    weight = 3\n";
+  const admin = "class Admin(User):\n    fixed_count = 4\n";
+  for (const [classes, command, factor, expected] of [
+    [
+      other,
+      ["run", file, "-d", "1s"],
+      "0.5",
+      /factor 0.5 leaves 2 users for User, Heavy, whose weights ask for 0.5 : 1.5/,
+    ],
+    [other, ["locust", "--headless", "-f", file, "-t", "1s"], "0.5", /factor 0.5 leaves 2 users/],
+    [other, ["run", file, "-d", "1s"], "2", /^$/],
+    [admin, ["run", file, "-d", "1s"], "2", /factor 2 does not multiply the fixed_count of Admin/],
+  ]) {
+    writeFileSync(file, locustfile(target.url) + classes);
+    const { stderr } = await loadswarm(...command, "-u", "4", "--factor", factor, ...PYTHON);
+    assert.match(stderr.match(/warning: the factor.*/g)?.join() ?? "", expected, stderr);
+  }
 });

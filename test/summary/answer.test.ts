@@ -8,7 +8,7 @@ import { changeRow } from "../../node/summary/change-view.ts";
 import { answerText } from "../../node/summary/comparing/answer.ts";
 import { judge } from "../../node/summary/comparing/baseline.ts";
 import { compare } from "../../node/summary/comparing/comparison.ts";
-import { isSameTest } from "../../node/summary/comparing/same-test.ts";
+import { isSameLoad, isSameTest } from "../../node/summary/comparing/same-test.ts";
 import { runTrend } from "../../node/summary/comparing/trend.ts";
 import { compareRuns } from "../../node/summary/comparing/two-runs.ts";
 import { warningsOf } from "../../node/summary/judging/findings.ts";
@@ -18,6 +18,7 @@ import { overlaysOf } from "../../node/summary/rendering/overlay.ts";
 import { timelineOf } from "../../node/summary/rendering/timeline.ts";
 import { runName, testName } from "../../node/summary/run-name.ts";
 import { planOfUrl } from "../../node/tools/flow/loader/url/url-plan.ts";
+import "../../node/tools/table.ts";
 import { runMaker } from "./noisy-runs.ts";
 
 const steady = runMaker(0);
@@ -169,6 +170,10 @@ test("with different loads, a run is better only under at least as much load", (
   assert.deepEqual(comparison.caveats, ["the run after had less load"]);
   assert.deepEqual(new Set(verdictsOf(comparison, /^http_reqs|^http_req_duration/)), new Set(["other load"]));
   assert.equal(verdictsOf(comparison, /^http_reqs/).length, 1);
+});
+
+test("runs with different factors had different loads, even if their plans cannot show it", () => {
+  assert.equal(isSameLoad(steady(), { ...steady(), factor: 2 }), false);
 });
 
 test("the short times of failed requests are no improvement", () => {

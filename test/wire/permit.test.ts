@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { createRequire } from "node:module";
 import { describe, it } from "node:test";
+import { checkFactor, stepOf } from "../../node/agent/permission.ts";
 import type { RunRecord, RunSpec } from "../../node/core/records.ts";
 import { keyedId } from "../../node/core/runs/runs.ts";
 import { canonical } from "../../node/plan/syntax/canonical.ts";
@@ -124,6 +125,15 @@ describe("a run that an operator permits", () => {
         return operators().withPermitted(run).control.scaling!.factors[0]!.factor;
       };
       assert.deepEqual([0.1, signed, 2 * signed].map(permitted), [0.1, signed, signed]);
+    }
+  });
+
+  it("may be restored by the factor 1, whatever the factor of its plan", () => {
+    for (const signed of [0.1, 2 / 3, 3]) {
+      const run = { ...RUN, spec: { ...spec(), plan: { ...RUN.spec.plan, factor: signed } } };
+      const check = (factor: number) => checkFactor(run, stepOf(run, { factor }, 0).factor, operators());
+      assert.doesNotThrow(() => [0, 0.5, 1].forEach(check));
+      assert.throws(() => check(1.01), { code: "KEY_MISSING" });
     }
   });
 

@@ -18,7 +18,7 @@ import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, maxDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
-import { withRates } from "../../plan/schedule/scaling.ts";
+import { ofPublished, withRates } from "../../plan/schedule/scaling.ts";
 import { expectedDurationMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import { atOwnFactor } from "../../plan/schedule/vu-time.ts";
@@ -393,12 +393,15 @@ function vuTimeOf({ plannedMs, lostMs }: VuLedger): NonNullable<Summary["vuTime"
 }
 
 /** Returns the changes of the load, except those that were due only after the run had been stopped. */
-function changesOf({ control }: RunRecord, clock: Clock): NonNullable<Summary["changes"]> {
-  return (control.scaling?.factors ?? [])
+function changesOf({ control, spec: { plan } }: RunRecord, clock: Clock): NonNullable<Summary["changes"]> {
+  const factors = control.scaling?.factors ?? [];
+  // A run begins with the factor 1 unless a step says otherwise, and to begin as it was published is no change.
+  return (factors[0]?.fromMs === 0 ? factors : [{ fromMs: 0, factor: 1 }, ...factors])
+    .filter(({ factor, ramp }, i) => i > 0 || ramp !== undefined || factor !== (plan.factor ?? 1))
     .filter(({ fromMs }) => fromMs === 0 || clock.startAtMs + fromMs < clock.endAtMs)
     .map(({ fromMs, factor, ramp }) => ({
       atSeconds: round(fromMs / 1000),
-      factor,
+      factor: ofPublished(plan, factor),
       ...(ramp && { vus: sum(ramp.to), spawnRate: ramp.spawnRate }),
     }));
 }

@@ -6,7 +6,7 @@ import { executorDurationMs } from "./duration.ts";
 import { hasFixedIterations } from "./iteration-shares.ts";
 import { plannedVus } from "./vu-ids.ts";
 
-/** A scaling step: from `fromMs` after the start of the run, the load is `factor` times the planned load. */
+/** A scaling step: from `fromMs` after the start of the run, the load is `factor` times that of `scenarios`. */
 export interface Factor {
   readonly fromMs: number;
   readonly factor: number;
@@ -32,8 +32,23 @@ export const MAX_RAMPED_SCENARIOS = 100;
  */
 export const MAX_FACTORS = 200;
 export const MAX_FACTOR = 1000;
+const DIGITS = 12;
 /** Bounds on the VUs started per second. They keep a ramp's length a positive whole number of milliseconds. */
 export const SPAWN_RATES = { min: 0.001, max: 1_000_000 } as const;
+
+/**
+ * Converts a multiple of the load with which a run was published, which is what users give and see, into a factor of
+ * the scenarios as written. Rounding removes the error of the product, which could exceed a ceiling.
+ */
+export function ofWritten({ factor: own }: Plan, multiple: number): number {
+  if (own === undefined) return multiple;
+  return multiple === 1 ? own : Number((multiple * own).toPrecision(DIGITS));
+}
+
+/** The inverse of `ofWritten`. */
+export function ofPublished({ factor: own }: Plan, factor: number): number {
+  return own === undefined ? factor : Number((factor / own).toPrecision(DIGITS));
+}
 
 export function factorAt(factors: readonly Factor[], elapsedMs: number): number {
   return factors.findLast(({ fromMs }) => fromMs <= elapsedMs)?.factor ?? 1;

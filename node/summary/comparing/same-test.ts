@@ -32,7 +32,8 @@ export function areSameScenarios(a: readonly ScenarioLoad[], b: readonly Scenari
 }
 
 export function isSameLoad(a: Summary, b: Summary): boolean {
-  const changesOf = ({ changes = [] }: Summary): string => changes.map(({ factor, vus }) => vus ?? factor).join();
+  const changesOf = ({ changes = [], factor: own }: Summary): string =>
+    [own, ...changes.map(({ factor, vus }) => vus ?? factor)].join();
   const [ofA, ofB] = [scenarioLoadsOf(a), scenarioLoadsOf(b)];
   if (!areSameScenarios(ofA, ofB) || changesOf(a) !== changesOf(b)) return false;
   if ([...ofA, ...ofB].every(({ loadId }) => loadId !== undefined)) return true;

@@ -41,6 +41,7 @@ import { hasAsMuchLoad, isSameLoad, loadText, sendsTheSame, withoutOrigin } from
 /** The table of the whole run has at most this many rows, which only a test's own metrics, groups and checks exceed. */
 const MAX_FIGURES = 12;
 const MAX_DETAILS = 100;
+const VERDICT = CHANGE_COLUMNS.indexOf("verdict");
 
 const endpointOf = ({ metric }: Change): string | undefined =>
   /^http_req_(?:duration|failed)\{name:(.*)\}$/s.exec(metric)?.[1];
@@ -212,9 +213,9 @@ function rowOf(one: Change, runs: Pair<Summary>, changes: readonly Change[]): Co
   const { tone } = changeRow(one);
   if (tone === "") return { cells, tone };
   if (isSetRate(one, runs) || isHelpedByLoad(runs, one.isWorse))
-    return { cells: cells.with(-1, "other load"), tone: "" };
+    return { cells: cells.with(VERDICT, "other load"), tone: "" };
   const isOfErrors = one.isWorse ? isTimeOfFailures(one, changes) : failuresBehind(one, changes) !== undefined;
-  return isOfErrors ? { cells: cells.with(-1, "with failures"), tone: "" } : { cells, tone };
+  return isOfErrors ? { cells: cells.with(VERDICT, "with failures"), tone: "" } : { cells, tone };
 }
 
 function caveatsOf(runs: Pair<Summary>, isOneRequest: boolean): string[] {

@@ -64,10 +64,8 @@ export function isResume(changes: NonNullable<Summary["changes"]>, at: number): 
   return earlier.at(-1)?.factor === 0 && now.vus === vus && (vus !== undefined || now.factor === factor);
 }
 
-export function loadChanges({ changes = [], factor }: Summary): string[] {
-  const all = changes.flatMap((change, i) => {
-    // The factor with which the run was published is a part of its planned load.
-    if (change.atSeconds <= 0 && change.factor === factor) return [];
+export function loadChanges({ changes = [] }: Summary): string[] {
+  const all = changes.map((change, i) => {
     return `${isResume(changes, i) ? "resumed" : changeText(change)} at ${duration(change.atSeconds * 1000)}`;
   });
   return all.length === 0 ? [] : [`${all.join(", ")}; the results are for the changed load, and not for the plan's`];

@@ -13,6 +13,7 @@ import { blamingFlags } from "../../../loader/options/checks.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { overrideRun } from "../../../loader/overrides.ts";
 import { overrideThresholds } from "../../../loader/threshold-flags.ts";
+import { classWarnings } from "../loader/class-mix.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import type { Options } from "../loader/options.ts";
 import { planOf } from "../loader/plan.ts";
@@ -40,7 +41,7 @@ export function loadedOf(
   const unchanged = overrideThresholds(written, values);
   if (unchanged !== null) warn(unchanged, io);
   const { plan, document: canonical } = blamingFlags(() => parseOrThrow(JSON.stringify(written), document.name, null));
-  for (const warning of factorWarnings(plan)) warn(warning, io);
+  for (const warning of [...factorWarnings(plan), ...classWarnings(inspection, plan)]) warn(warning, io);
   return { ...loaded, plan, document: canonical, kind: "locust", hasCode: true };
 }
 

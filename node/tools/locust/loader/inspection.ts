@@ -26,6 +26,9 @@ export interface Written {
 export interface UserClass {
   readonly name: string;
   readonly host: string | null;
+  readonly weight: number;
+  /** The class has this many users whatever its weight, unless it is 0. */
+  readonly fixedCount: number;
   /** If true, Locust refuses to start a user of this class without a host. */
   readonly needsHost: boolean;
 }

@@ -16,6 +16,7 @@ import { FOREVER, isForever } from "../../../plan/syntax/forever.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";
 import { isLocustfile } from "../plan/file-name.ts";
 import { settingsOf } from "../plan/types.ts";
+import { classWarnings } from "./class-mix.ts";
 import { inspect, type Inspection, type Written } from "./inspection.ts";
 import { settingsOf as settingsOfOptions } from "./options.ts";
 import { type Draft, noMasterWarning, planOf } from "./plan.ts";
@@ -71,6 +72,7 @@ export const read: Reader = async (input, context) => {
     options,
     shell: origin === "user" ? context.env : undefined,
   });
+  for (const warning of classWarnings(inspection, loaded.plan, options.factor ?? undefined)) context.warn(warning);
   const unfollowed = origin === "user" ? null : noMasterWarning(loaded);
   if (unfollowed !== null) context.warn(unfollowed);
   const inputs = isPlan && input.name !== "-" ? [input.name, ...loaded.files] : loaded.files;

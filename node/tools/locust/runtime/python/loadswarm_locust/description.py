@@ -58,6 +58,8 @@ def describe(
         {
             "name": user.__name__,
             "host": user.host if isinstance(user.host, str) and user.host else None,
+            "weight": float(user.weight),
+            "fixedCount": getattr(user, "fixed_count", 0) or 0,
             # A class that overrides `__init__` may set its host there.
             "needsHost": any(
                 issubclass(user, base) and user.__init__ is base.__init__ for base in (HttpUser, FastHttpUser)
