@@ -5,6 +5,7 @@ import { lastIn } from "./counts.ts";
 import { repeatingVariable } from "./custom-metrics.ts";
 import type { Row } from "./frame.ts";
 import { latest, line, number, STALE_AFTER, states, W, WHOLE_RANGE } from "./panels.ts";
+import { withLabel } from "./promql.ts";
 import { F } from "./run-queries.ts";
 import { generatorTile } from "./run-verdict.ts";
 import { labelColumns, rows } from "./tables.ts";
@@ -47,35 +48,56 @@ export function swarmVariable(): Variable {
 /** Agents before 0.11 do not name their swarm. */
 const SEEN = `group by(instance) (last_over_time(${VIEWS}{swarm=~"\${swarm:regex}|"}${WHOLE_RANGE}))`;
 export const ofSwarm = (series: string): string => `(${series} and on(instance) ${SEEN})`;
-const UP = byAgent(latest(INFO));
+
 /**
  * An agent that leaves marks its series as stale. Without that mark, Prometheus returns the last value for five
  * minutes. Nobody counts as silent while no agent pushes, because the time may lie in the future.
  */
-const SILENT = `(${byAgent(INFO)} unless ${UP} and ${SEEN} and on() count(${UP}))`;
-const WAS_SILENT = `max_over_time(${SILENT}[$__range:\${short_seconds}s] @ end())`;
+function silent(at = ""): string {
+  const up = byAgent(`last_over_time(${INFO}[${STALE_AFTER}]${at})`);
+  return `(${byAgent(INFO + at)} unless ${up} and on() count(${up}))`;
+}
+const WAS_SILENT = `(max_over_time(${silent()}[$__range:1m] @ end()) or ${silent(" @ end()")})`;
 
 const withoutQuorum = (window: string): string =>
   `(min by(instance) (min_over_time(loadswarm_quorum${window})) == bool 0 > 0)`;
 const verdict = (window: string): string => byAgent(`max_over_time(loadswarm_agent_generator_verdict${window})`);
 
 const increaseOf = (series: string): string => `sum by(instance) (increase(${series}${WHOLE_RANGE}))`;
-const STARTED = ofSwarm(increaseOf("loadswarm_agent_iterations_total"));
+const STARTED = increaseOf("loadswarm_agent_iterations_total");
 /** The other reasons are limits of the test, which no agent could have done better with. */
 const MISSED = increaseOf(`loadswarm_agent_iterations_dropped_total{reason=~"late|no_connection|refused_target"}`);
-const SENT = `(${STARTED} / (${STARTED} + (${MISSED} or 0 * ${STARTED})))`;
 const MIN_SENT = 0.99;
+/** Only agents that have missed iterations have a value. */
+const SENT = `(1 / (1 + ${MISSED} / ${STARTED}))`;
+const BEHIND = `(${SENT} < bool ${MIN_SENT} > 0)`;
 
-/** A thread's verdict covers only the second before each push, so `behind` can add what the counters show. */
-const stateOf = (silent: string, window: string, behind = ""): string =>
-  `${codeOf("silent")} * ${silent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${behind}${codeOf("sending")} + ${verdict(window)}`;
-const WORST = `((${stateOf(WAS_SILENT, WHOLE_RANGE, `${codeOf("overloaded")} * (${SENT} < bool ${MIN_SENT} > 0) or `)}) and ${SEEN} or 0 * ${SEEN})`;
-const GONE = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ end())`)} and on() count(last_over_time(${INFO}[${STALE_AFTER}] @ end())))`;
-const NEW = `(${SEEN} unless ${byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ start())`)})`;
-const WORST_OR_LEFT = `(${WORST} > ${LEFT} or ${LEFT} * ${GONE} or ${WORST})`;
+const upAt = (edge: string): string => byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ ${edge}())`);
+const GONE = `(${SEEN} unless ${upAt("end")} and on() count(${upAt("end")}))`;
+
+const stateOf = (isSilent: string, window: string): string =>
+  `${codeOf("silent")} * ${isSilent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${codeOf("sending")} + ${verdict(window)}`;
+const STATE = `(${stateOf(silent(), `[${STALE_AFTER}]`)} or 0 * ${byAgent(latest(INFO))})`;
+
+/** A thread's verdict covers only the second before each push, so the counters have their say too. */
+const WORST = ofSwarm(
+  byAgent(
+    [stateOf(WAS_SILENT, WHOLE_RANGE), `${codeOf("overloaded")} * ${BEHIND}`, `${LEFT} * ${GONE}`, `0 * ${SEEN}`]
+      .map((states, i) => withLabel(states, "source", String(i)))
+      .join(" or "),
+  ),
+);
+/** Among agents with the same state, those that have joined come first. */
+const RANK = `${WORST} - (${upAt("start")} / 4 or 0 * ${SEEN})`;
+
+/** Each point of these graphs reads series of all agents. */
+const POINTS = 60;
 
 const agentCount = (id: number, title: string, description: string, agents: string) =>
-  number({ id, title, description, unit: "locale", limits: [[1, "red"]] }, `count(${agents}) or 0 * count(${SEEN})`);
+  number(
+    { id, title, description, unit: "locale", limits: [[1, "red"]] },
+    `count(${ofSwarm(agents)}) or 0 * count(${SEEN})`,
+  );
 
 const RATES = ofSwarm(`sum by(instance) (rate(loadswarm_agent_iterations_total${W}))`);
 
@@ -96,13 +118,13 @@ export const AGENT_SHARES: Row = {
       101,
       "Lost quorum",
       "Agents that could not reach a majority at some time. They then send no load, unless the plan has onMinority: hold.",
-      ofSwarm(withoutQuorum(WHOLE_RANGE)),
+      withoutQuorum(WHOLE_RANGE),
     ),
     agentCount(
       41,
       "Fell behind",
       "Agents that could not start over 1 % of their iterations. The swarm needs more agents or workers.",
-      `${SENT} < ${MIN_SENT}`,
+      BEHIND,
     ),
     number(
       {
@@ -113,7 +135,7 @@ export const AGENT_SHARES: Row = {
         unit: "locale",
         limits: [[1, "orange"]],
       },
-      `count(${SEEN} unless ${STARTED} > 0 and on() sum(${STARTED}) > 0) or 0 * count(${SEEN})`,
+      `count(${SEEN} unless ${STARTED} > 0 and on() sum(${ofSwarm(STARTED)}) > 0) or 0 * count(${SEEN})`,
     ),
     generatorTile(43),
     states(
@@ -124,10 +146,10 @@ export const AGENT_SHARES: Row = {
         mappings: NAMED,
       },
       {
-        expr: `(${stateOf(SILENT, `[${STALE_AFTER}]`)} or 0 * ${UP}) and topk(${MAX_BARS}, ${WORST_OR_LEFT} + (${NEW} / 4 or 0 * ${SEEN}))`,
+        expr: `${STATE} and topk(${MAX_BARS}, ${RANK})`,
         legend: "{{instance}}",
       },
-    ),
+    ).maxDataPoints(POINTS),
     line(
       {
         id: 45,
@@ -138,7 +160,7 @@ export const AGENT_SHARES: Row = {
       { expr: `max(${RATES})`, legend: "busiest" },
       { expr: `quantile(0.5, ${RATES})`, legend: "median" },
       { expr: `min(${RATES})`, legend: "least busy" },
-    ),
+    ).maxDataPoints(POINTS),
     rows(
       {
         id: 31,
@@ -153,15 +175,20 @@ export const AGENT_SHARES: Row = {
       { name: "version", label: "version", widthPx: 75 },
       {
         name: "worst state",
-        expr: `${WORST_OR_LEFT} * on(instance) group_left(node, zone, version) topk by(instance) (1, last_over_time(${INFO}[$__range]))`,
+        expr: `${WORST} * on(instance) group_left(node, zone, version) topk by(instance) (1, last_over_time(${INFO}[$__range]))`,
         unit: "none",
         mappings: NAMED,
       },
-      { name: "part of the load", expr: `${STARTED} / scalar(sum(${STARTED}))`, unit: "percentunit", widthPx: 135 },
+      {
+        name: "part of the load",
+        expr: `${ofSwarm(STARTED)} / scalar(sum(${ofSwarm(STARTED)}))`,
+        unit: "percentunit",
+        widthPx: 135,
+      },
       {
         name: "sent of its share",
         // An agent that has crashed or paused does not count what it did not send.
-        expr: `${SENT} unless ${GONE} unless ${withoutQuorum(WHOLE_RANGE)}`,
+        expr: `${ofSwarm(`(${SENT} or ${STARTED} > bool 0 > 0)`)} unless ${GONE} unless ${withoutQuorum(WHOLE_RANGE)}`,
         unit: "percentunit",
         colour: "red",
         limits: [[MIN_SENT, "text"]],

@@ -56,7 +56,9 @@ function timeVariables(side: Side): Variable[] {
 
 const longer = (a: string, b: string): string => `clamp_min(vector(${a}), ${b})`;
 const pushSeconds = SIDES.map((side) => `${pushIntervalsOf(REPORTS[side], RUN_IDS[side], whole(side))}`);
+const REPEATED = SIDES.map((side) => `count(${new Reports(RUN_IDS[side]).time("start")}) > 1`).join(" or ");
 const GRID: readonly Variable[] = [
+  choice("repeats", REPEATED, "loadswarm", "none"),
   hiddenNumber("seconds", longer("${run_seconds}", "${base_seconds}"), 1),
   hiddenNumber("until", "vector(${run_began} + ${seconds})", 1),
   hiddenNumber("shift", "vector(${run_began} - ${base_began})", 0),
@@ -87,10 +89,7 @@ const requestRate = (side: Side, more = ""): string => rate(side, "loadswarm_age
 function count(side: Side, more = ""): string {
   const series = (name: string): string => {
     const counts = `max_over_time(${name}{${RUN_IDS[side]},request!=""${more}}${whole(side)})`;
-    return ofLatestRepeat(counts, RUN_IDS[side], whole(side), whole(side), `\${${side}_began}`).replaceAll(
-      "${repeats}",
-      "loadswarm",
-    );
+    return ofLatestRepeat(counts, RUN_IDS[side], whole(side), whole(side), `\${${side}_began}`);
   };
   const merged = `sum by(request) (max by(request, outcome) (${series("loadswarm_swarm_requests_total")}))`;
   return `(sum by(request) (${series(`\${${side}_named}_requests_total`)}) or ${merged})`;

@@ -12,6 +12,7 @@ const HAS_QUORUM = own("loadswarm_quorum");
 const MEMBERSHIP: Row = {
   title: "Membership at the end of the time range",
   id: 100,
+  isCollapsed: true,
   panels: [
     number(
       {
@@ -236,6 +237,7 @@ const MESH: Row = {
 const PUSH: Row = {
   title: "Remote write",
   id: 27,
+  isCollapsed: true,
   panels: [
     line(
       {
@@ -280,5 +282,5 @@ export const swarmHealth = () =>
     refresh: "30s",
     histogramPoints: 90,
     variables: [swarmVariable()],
-    rows: [AGENT_SHARES, MEMBERSHIP, GENERATOR, PUSH, SHARES, MESH],
+    rows: [AGENT_SHARES, GENERATOR, MEMBERSHIP, PUSH, SHARES, MESH],
   });
