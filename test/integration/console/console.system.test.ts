@@ -338,7 +338,8 @@ thresholds: { http_req_failed: ["rate<0.01"] }`;
     for (const run of [first, second]) await viewer.getByLabel(`Compare ${run}`).check();
     await assertAccessible(viewer);
     await viewer.getByRole("button", { name: "Compare", exact: true }).first().click();
-    await viewer.getByRole("row", { name: "http_req_failed" }).getByText("worse").waitFor();
+    // The two runs had different loads, so neither is called worse.
+    await viewer.getByRole("row", { name: "http_req_failed" }).getByText("other load").waitFor();
     await assertAccessible(viewer);
     await follow(viewer, "New run");
     await viewer.getByText("Your token is read-only").waitFor();
