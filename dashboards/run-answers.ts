@@ -111,7 +111,7 @@ export const FIRST_SCREEN: Row = {
         id: 9,
         title: "Load: iterations per second",
         description:
-          "Planned and started should coincide. A test that plans VUs has them on the right axis, for all scenarios. A crash leaves a dip, because the agent could not push its last seconds.",
+          "Planned and started should coincide if all scenarios have a rate. Planned VUs are on the right axis, and their iterations add to started. In a test with both, choose a scenario. A crash leaves a dip, because the agent could not push its last seconds.",
         unit: "suffix:/s",
         ...GRAPH,
       },

@@ -48,7 +48,7 @@ function timeVariables(side: Side): Variable[] {
     // Every dashboard has the variable run_began.
     ...(side === "run" ? [] : [hiddenNumber("base_began", `floor(${own(startsOf(withId))} or vector(time()))`, 0)]),
     hiddenNumber(`${side}_ended`, `ceil(${own(endsOf(withId))} or vector(${began} + 1))`, 1),
-    hiddenNumber(`${side}_seconds`, `vector(\${${side}_ended} - ${began} + 1)`, 1),
+    hiddenNumber(`${side}_seconds`, `clamp_min(vector(\${${side}_ended} - ${began} + 1), 1)`, 1),
     choice(`${side}_named`, isMerged, "none", "loadswarm"),
     choice(`${side}_latency`, isMerged, "loadswarm_merged", "loadswarm_agent"),
   ];
@@ -75,11 +75,15 @@ const rate = (side: Side, name: string, more = ""): string =>
   `sum(rate(${name}{${RUN_IDS[side]}${more}}[\${window}s]${side === "base" ? " offset ${shift}s1ms" : ""}))`;
 const overGrid = (expr: string): string => `(${expr})[\${seconds}s:\${grid}s] @ \${until}`;
 
+/** The rate of a run that goes on would seem to fall after its last push. */
+const untilEnd = (side: Side, expr: string): string =>
+  `(${expr}) and on() vector(time() - \${run_began}) < \${${side}_seconds}`;
+
 const overlay = (id: number, title: string, description: string, unit: string, of: (side: Side) => string) =>
   overElapsedTime(
     { id, title, description, unit, width: 8 },
     overGrid("vector(time() - ${run_began})"),
-    ...SIDES.map((side) => ({ expr: overGrid(of(side)), legend: side })),
+    ...SIDES.map((side) => ({ expr: overGrid(untilEnd(side, of(side))), legend: side })),
   );
 
 const quantile = (q: number) => (side: Side) =>

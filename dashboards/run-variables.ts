@@ -20,7 +20,9 @@ export function startsOf(runs: Reports): string {
   return `(${reported} or ${unreportedStarts(runs)} * on(run_id) group_left(test) ${unreportedTests(runs)})`;
 }
 
-export const endsOf = (runs: Reports): string => `(${runs.time("to")} or ${unreportedEnds(runs)})`;
+/** A run that has not ended is known up to its last report, whose time is its revision. */
+export const endsOf = (runs: Reports): string =>
+  `(max by(${KEY}) (${runs.current} unless ${runs.ended}) or ${runs.time("to")} or ${unreportedEnds(runs)})`;
 
 /** Has a series for each id of a run, whose label `text` says when it started and how it went. */
 function menuOfRuns(): string {

@@ -86,6 +86,7 @@ describe("the dashboards' queries", { skip }, () => {
     await push("a", 300, 360, (atS) => reportOf("queued", null, atS + 45, { state: "queued" }));
     const { values } = (await open("run-comparison", 350, 360, {})).view;
     assert.deepEqual([values.run_id, values.base_id, values.shift], ["m-newest", "y-older", "200"]);
+    assert.deepEqual(await (await open("run-comparison", 350, 500, { run_id: "queued" })).rows("By request"), []);
   });
 
   test("lists each repeat of an id once, and the time range says which is meant", async () => {
