@@ -4,7 +4,7 @@ import { MappingType, type ValueMapping } from "@grafana/grafana-foundation-sdk/
 import { lastIn } from "./counts.ts";
 import { repeatingVariable } from "./custom-metrics.ts";
 import type { Row } from "./frame.ts";
-import { latest, line, number, STALE_AFTER, states, W, WHOLE_RANGE } from "./panels.ts";
+import { line, number, STALE_AFTER, states, W, WHOLE_RANGE } from "./panels.ts";
 import { withLabel } from "./promql.ts";
 import { F } from "./run-queries.ts";
 import { generatorTile } from "./run-verdict.ts";
@@ -49,14 +49,14 @@ export function swarmVariable(): Variable {
 const SEEN = `group by(instance) (last_over_time(${VIEWS}{swarm=~"\${swarm:regex}|"}${WHOLE_RANGE}))`;
 export const ofSwarm = (series: string): string => `(${series} and on(instance) ${SEEN})`;
 
+/** Queries the agents that are pushing. `at` is empty, or a modifier such as ` @ end()`. */
+const pushing = (at: string): string => byAgent(`last_over_time(${INFO}[${STALE_AFTER}]${at})`);
+
 /**
  * An agent that leaves marks its series as stale. Without that mark, Prometheus returns the last value for five
  * minutes. Nobody counts as silent while no agent pushes, because the time may lie in the future.
  */
-function silent(at = ""): string {
-  const up = byAgent(`last_over_time(${INFO}[${STALE_AFTER}]${at})`);
-  return `(${byAgent(INFO + at)} unless ${up} and on() count(${up}))`;
-}
+const silent = (at = ""): string => `(${byAgent(INFO + at)} unless ${pushing(at)} and on() count(${pushing(at)}))`;
 const WAS_SILENT = `(max_over_time(${silent()}[$__range:1m] @ end()) or ${silent(" @ end()")})`;
 
 const withoutQuorum = (window: string): string =>
@@ -72,14 +72,13 @@ const MIN_SENT = 0.99;
 const SENT = `(1 / (1 + ${MISSED} / ${STARTED}))`;
 const BEHIND = `(${SENT} < bool ${MIN_SENT} > 0)`;
 
-const upAt = (edge: string): string => byAgent(`last_over_time(${INFO}[${STALE_AFTER}] @ ${edge}())`);
-const GONE = `(${SEEN} unless ${upAt("end")} and on() count(${upAt("end")}))`;
+const GONE = `(${SEEN} unless ${pushing(" @ end()")} and on() count(${pushing(" @ end()")}))`;
 
 const stateOf = (isSilent: string, window: string): string =>
   `${codeOf("silent")} * ${isSilent} or ${codeOf("no quorum")} * ${withoutQuorum(window)} or ${codeOf("sending")} + ${verdict(window)}`;
-const STATE = `(${stateOf(silent(), `[${STALE_AFTER}]`)} or 0 * ${byAgent(latest(INFO))})`;
+const STATE = `(${stateOf(silent(), `[${STALE_AFTER}]`)} or 0 * ${pushing("")})`;
 
-/** A thread's verdict covers only the second before each push, so the counters have their say too. */
+/** A thread's verdict covers only the second before each push, so an agent that has missed iterations counts as overloaded too. */
 const WORST = ofSwarm(
   byAgent(
     [stateOf(WAS_SILENT, WHOLE_RANGE), `${codeOf("overloaded")} * ${BEHIND}`, `${LEFT} * ${GONE}`, `0 * ${SEEN}`]
@@ -88,7 +87,7 @@ const WORST = ofSwarm(
   ),
 );
 /** Among agents with the same state, those that have joined come first. */
-const RANK = `${WORST} - (${upAt("start")} / 4 or 0 * ${SEEN})`;
+const RANK = `${WORST} - (${pushing(" @ start()")} / 4 or 0 * ${SEEN})`;
 
 /** Each point of these graphs reads series of all agents. */
 const POINTS = 60;

@@ -1,7 +1,7 @@
 // Builds the queries that count what happened in the selected time range. They subtract a counter's last value before
 // the range from its last value in the range, because increase() extrapolates and so gives fractions of requests.
 
-import { ofLatestRepeat } from "./latest-repeat.ts";
+import { ofChosenRepeat } from "./repeats.ts";
 
 /** A running agent is never silent for this long, even if it pushes at the longest interval and is throttled. */
 const LOOKBACK = "[15m]";
@@ -33,12 +33,12 @@ export const sumBy = (labels: string): string => (labels === "" ? "sum" : `sum b
 
 /** Queries a count of the runs that the matcher `run` selects. `more` has further matchers, with a leading comma. */
 export const countOf = (run: string, name: string, more = "", labels = ""): string =>
-  `${sumBy(labels)}${ofLatestRepeat(growth(name, run + more), run)}`;
+  `${sumBy(labels)}${ofChosenRepeat(growth(name, run + more), run)}`;
 
 /** Queries the counts by request that one agent has merged for all. That agent can change, so the maximum counts. */
 export function mergedCountOf(run: string, more: string, labels: string): string {
   const series = `loadswarm_swarm_requests_total{${run}${more}}`;
   const highest = (window: string): string =>
-    `max by(${labels}, outcome) ${ofLatestRepeat(`max_over_time(${series}${window})`, run, "[$__range]", window)}`;
+    `max by(${labels}, outcome) ${ofChosenRepeat(`max_over_time(${series}${window})`, run, "[$__range]", window)}`;
   return `${sumBy(labels)}(${difference(highest("[$__range]"), highest(BEFORE_RANGE))})`;
 }

@@ -20,7 +20,7 @@ import * as table from "@grafana/grafana-foundation-sdk/table";
 import * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
 import * as trend from "@grafana/grafana-foundation-sdk/trend";
 import { withClassicQuantiles } from "./classic-histograms.ts";
-import { withRatesOfLatestRepeat } from "./latest-repeat.ts";
+import { withRatesOfChosenRepeat } from "./repeats.ts";
 
 /** Refers to the Prometheus data source that the user selects at the top of the dashboard. */
 export const DATASOURCE = { type: "prometheus", uid: "${datasource}" };
@@ -293,7 +293,7 @@ export function setUp<P extends AnyPanelBuilder>(
   panel.thresholds(thresholdsOf(limits, colour));
   queries.forEach(({ expr, legend, hasExemplars }, i) => {
     const target = new prometheus.DataqueryBuilder()
-      .expr(withRatesOfLatestRepeat(withClassicQuantiles(expr)))
+      .expr(withRatesOfChosenRepeat(withClassicQuantiles(expr)))
       .legendFormat(legend)
       .refId(refId(i))
       .datasource(DATASOURCE);

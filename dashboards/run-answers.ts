@@ -24,7 +24,7 @@ import {
 import { VERDICT_PANELS, WHAT_HAPPENED } from "./run-verdict.ts";
 import { choice, type Variable } from "./variables.ts";
 
-const GRAPH = { width: 8, height: 7, noValue: "Nothing in this time range. Whole run shows the run's own." };
+const GRAPH = { width: 8, height: 7, noValue: "The run has nothing in this time range. Click Whole run." };
 const RUN_INFO = `loadswarm_run_info{${F}}`;
 
 /** The summary's figures are exact, and have a killed agent's last seconds. No filter matches their series. */
@@ -54,7 +54,7 @@ const percentile = (id: number, percent: number) =>
     `${ofSummary("duration_seconds", `quantile="${percent / 100}"`, "")} or histogram_quantile(${percent / 100}, sum(rate(${DURATION}{${F}${REQUEST}}[$__range])))`,
   );
 
-/** Shows 0 only if the run has started iterations in the time range. */
+/** Shows 0 only if an agent has pushed the run in the time range. */
 const troubleCount = (id: number, title: string, description: string, count: string) =>
   number(
     { id, title, description, unit: "locale", limits: [[1, "orange"]] },
@@ -131,7 +131,7 @@ export const FIRST_SCREEN: Row = {
         id: 19,
         title: "Request duration",
         description:
-          "Time from the actual start to the last byte, from the merged histograms of all agents. Failures are often fast, so up to ten agents they get a line without them. In a run with trace, dots are slow sampled requests.",
+          "Time from the actual start to the last byte, from the merged histograms of all agents. Failed requests are often fast, so swarms of up to ten agents also get a line for the successful ones. In a run with trace, dots are slow sampled requests.",
         unit: "s",
         ...GRAPH,
       },

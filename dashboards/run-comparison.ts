@@ -2,9 +2,9 @@
 // Its queries name the times of the runs themselves, so it needs no time range.
 
 import { dashboardOf } from "./frame.ts";
-import { ofLatestRepeat } from "./latest-repeat.ts";
 import { FAILURE_LIMITS, overElapsedTime } from "./panels.ts";
 import { equals, withLabel } from "./promql.ts";
+import { ofChosenRepeat } from "./repeats.ts";
 import { REPORT, Reports } from "./reports.ts";
 import { FAILED } from "./run-queries.ts";
 import { endsOf, lastUpTo, runMenu, startsOf, WITH_CHOSEN_ID } from "./run-variables.ts";
@@ -54,12 +54,11 @@ function timeVariables(side: Side): Variable[] {
   ];
 }
 
-const longer = (a: string, b: string): string => `clamp_min(vector(${a}), ${b})`;
-const pushSeconds = SIDES.map((side) => `${pushIntervalsOf(REPORTS[side], RUN_IDS[side], whole(side))}`);
+const pushSeconds = SIDES.map((side) => pushIntervalsOf(REPORTS[side], RUN_IDS[side], whole(side)));
 const REPEATED = SIDES.map((side) => `count(${new Reports(RUN_IDS[side]).time("start")}) > 1`).join(" or ");
 const GRID: readonly Variable[] = [
   choice("repeats", REPEATED, "loadswarm", "none"),
-  hiddenNumber("seconds", longer("${run_seconds}", "${base_seconds}"), 1),
+  hiddenNumber("seconds", "clamp_min(vector(${run_seconds}), ${base_seconds})", 1),
   hiddenNumber("until", "vector(${run_began} + ${seconds})", 1),
   hiddenNumber("shift", "vector(${run_began} - ${base_began})", 0),
   hiddenNumber(
@@ -86,14 +85,14 @@ const overlay = (id: number, title: string, description: string, unit: string, o
     ...SIDES.map((side) => ({ expr: overGrid(untilEnd(side, of(side))), legend: side })),
   );
 
-const quantile = (q: number) => (side: Side) =>
-  `histogram_quantile(${q}, ${rate(side, `\${${side}_latency}_request_duration_seconds`)})`;
+const p95Line = (side: Side): string =>
+  `histogram_quantile(0.95, ${rate(side, `\${${side}_latency}_request_duration_seconds`)})`;
 const requestRate = (side: Side, more = ""): string => rate(side, "loadswarm_agent_requests_total", more);
 
 function count(side: Side, more = ""): string {
   const series = (name: string): string => {
     const counts = `max_over_time(${name}{${RUN_IDS[side]},request!=""${more}}${whole(side)})`;
-    return ofLatestRepeat(counts, RUN_IDS[side], whole(side), whole(side), `\${${side}_began}`);
+    return ofChosenRepeat(counts, RUN_IDS[side], whole(side), whole(side), `\${${side}_began}`);
   };
   const merged = `sum by(request) (max by(request, outcome) (${series("loadswarm_swarm_requests_total")}))`;
   return `(sum by(request) (${series(`\${${side}_named}_requests_total`)}) or ${merged})`;
@@ -182,7 +181,7 @@ export const runComparison = () =>
             },
             ...BOTH,
           ),
-          overlay(3, "p95", "95 of 100 requests were faster.", "s", quantile(0.95)),
+          overlay(3, "p95", "95 of 100 requests were faster.", "s", p95Line),
           overlay(4, "Requests per second", "If the lines differ, compare the times with care.", "reqps", requestRate),
           overlay(5, "Failed requests", "Fraction of the requests that failed.", "percentunit", (side) => {
             return `(${requestRate(side, FAILED)} or vector(0)) / (${requestRate(side)} > 0)`;

@@ -17,7 +17,7 @@ export const REQUEST = SCENARIO + filter("request");
 /** In lean detail, an agent's own series have no names. */
 export const NAMED = `${REQUEST},request!=""`;
 
-/** Hidden variables complete these names (variables.ts). The first four have names only if the user has set a filter. */
+/** Hidden variables complete these names (variables.ts). The first four have the names of requests only if the user has set a filter. */
 export const ITERATIONS = "${totals}_iterations_total";
 export const DROPPED = "${totals}_iterations_dropped_total";
 export const REQUESTS = "${totals}_requests_total";

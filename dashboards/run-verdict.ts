@@ -12,7 +12,7 @@ const [VERDICT_HEIGHT, PERIODS_HEIGHT, LEFT_WIDTH] = [4, 6, 13];
 
 /** A run that has not ended has no verdict, so its state is shown. */
 const STATUS = withMatch(withJoined(REPORT.described, "status", "", "state"), "status", "$1", "result", "([A-Z].*)");
-const NO_REPORT = "the agents have pushed no verdict of this run, which those before 0.11 never do";
+const NO_REPORT = "no agent has pushed a verdict of this run; agents before 0.11 push none";
 
 const periodTime = (edge: string): string =>
   `max by(period) (${REPORT.figure("period_time_seconds", `edge="${edge}"`, "period")} and on(period) ${REPORT.rows("period")})`;
@@ -37,7 +37,8 @@ function thresholds(results: string, rank: number): string {
 }
 
 /** A figure of a run that is no longer reported would look like its result. */
-const whileKnown = (figure: string): string => `max(${figure} and on(${KEY}) (${REPORT.ended} or ${REPORT.live}))`;
+const whileKnown = (figure: string, by = ""): string =>
+  `max${by && ` by(${by}) `}(${figure} and on(${KEY}) (${REPORT.ended} or ${REPORT.live}))`;
 
 export const generatorTile = (id: number) =>
   word(
@@ -48,7 +49,7 @@ export const generatorTile = (id: number) =>
         "What the run's summary says of the agents. strained: times may be too long. bottleneck: the results show their speed, not the target's.",
       mappings: GENERATOR_VERDICTS,
     },
-    whileKnown(REPORT.current).replace("max(", "max by(generator) ("),
+    whileKnown(REPORT.current, "generator"),
     "generator",
   );
 

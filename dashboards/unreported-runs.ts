@@ -29,7 +29,10 @@ export const unreportedTests = (runs: Reports): string =>
 export const unreportedRequests = (runs: Reports, more = ""): string =>
   `sum by(run_id) ${lastOf(runs, "swarm_final_requests", "run_id, outcome", more)}`;
 
-/** The end is up to three minutes late, because VictoriaMetrics refuses more steps. It is that of the time range if the run has not pushed its final load. */
+/**
+ * The end is up to three minutes late, because VictoriaMetrics refuses a subquery with more steps. A run that has not
+ * pushed its final load ends with the time range.
+ */
 export function unreportedEnds(runs: Reports): string {
   const final = `\${unreported}_swarm_final_load_ratio${runs.matchers && `{${runs.matchers}}`}`;
   const seen = `max_over_time(timestamp(last_over_time(${final}[2m]))${runs.window.replace("]", ":2m]")})`;

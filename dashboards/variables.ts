@@ -114,7 +114,7 @@ export function namedVariable(): QueryVariableBuilder {
 export const percentileScopeVariable = (): Variable =>
   choice("scope", `count_over_time(${NAMED_DURATION}{${F},request!=""}[$__range])`, "in the time range", "since start");
 
-/** Returns the prefix of the time of publication (latest-repeat.ts), or one that no metric has if there is no repeat. */
+/** Returns the prefix of the time of publication (repeats.ts), or one that no metric has if there is no repeat. */
 export function repeatsVariable(runs: string): QueryVariableBuilder {
   const published = `loadswarm_run_publish_time_seconds{${runs}}`;
   const times = `count_values by(run_id) ("time", ${lastBefore(published)}) or count_values by(run_id) ("time", ${lastIn(published)})`;

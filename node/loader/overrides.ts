@@ -79,7 +79,7 @@ export function refuseCleanupAsLoad(plan: Plan, what: string): void {
 
 /** Any other scenario that others wait for may be the load that the user means. */
 const isSeeding = ({ executor, after }: Scenario): boolean => hasFixedIterations(executor) && after === undefined;
-export const namesOf = (scenarios: readonly Scenario[]): string => scenarios.map(({ name }) => name).join(", ");
+export const namesOf = (all: readonly { readonly name: string }[]): string => all.map(({ name }) => name).join(", ");
 const lengthMsOf = ({ executor }: Scenario): number => executorDurationMs(executor);
 export const isPaced = (one: Scenario): one is Scenario & { executor: ArrivalRateExecutor } => "curve" in one.executor;
 

@@ -133,6 +133,7 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
   const summary = withJudgement(stored.summary, judgement);
   const revision = rankOf(judgement) * REVISIONS_PER_RANK + revisionOf(summary);
   const { run, plan, state, startedAt, changes, verdict, durationSeconds, requests } = summary;
+  const request = requestOf(summary);
   const view = {
     plan: plan.slice(0, MAX_ID_LENGTH),
     ...(summary.label !== undefined && { label: summary.label.slice(0, MAX_ID_LENGTH) }),
@@ -141,7 +142,7 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
     factor: changes?.at(-1)?.factor ?? 1,
     ...(summary.owner !== undefined && { owner: summary.owner }),
     ...targetOf(summary.targets?.map((target) => target.slice(0, MAX_ID_LENGTH))),
-    ...(requestOf(summary) !== null && { request: requestOf(summary)!.slice(0, MAX_ID_LENGTH) }),
+    ...(request !== null && { request: request.slice(0, MAX_ID_LENGTH) }),
     verdict,
     outcome: outcomeOf(summary),
     durationSeconds,

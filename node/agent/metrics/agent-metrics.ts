@@ -64,7 +64,7 @@ const OBSERVATION_GRACE_MS = 5000;
  */
 const MAX_TAG_VALUES = 500;
 
-const REPORTED: ReadonlySet<Meter> = new Set(Object.values(REPORT_METERS));
+const OF_REPORTS: ReadonlySet<Meter> = new Set(Object.values(REPORT_METERS));
 
 /** Holds the metrics that the setup and teardown of one run have recorded on this agent. */
 interface PhaseSeries {
@@ -128,8 +128,9 @@ export class AgentMetrics {
    * after a run would otherwise push an outdated verdict, or none.
    */
   async gatherFinal(): Promise<void> {
-    const ended = this.#exportedRuns([]).filter(({ hasEnded: isOver }) => isOver);
-    if (this.exporterReadings.length === 0 || ended.length === 0) return;
+    if (this.exporterReadings.length === 0) return;
+    const ended = this.#exportedRuns([]).filter((run) => run.hasEnded);
+    if (ended.length === 0) return;
     // The read finds out which runs this agent reports. If it fails, the last push hits the same error and logs it.
     orElse(() => this.read(), []);
     const gathers = ended.map(({ record }) => this.#swarmMetrics.gatherFinal(record, this.#sources.now()));
@@ -234,7 +235,7 @@ export class AgentMetrics {
     const judged = [...this.#judged.values()].flatMap(({ readings }) => readings);
     const ofSwarm = this.#swarmMetrics
       .read(this.#exportedRuns(running), { members: all, hasQuorum: machine.hasQuorum() }, nowMs)
-      .filter(({ meter, labels }) => !(REPORTED.has(meter) && this.#judged.has(labels[0]!)));
+      .filter(({ meter, labels }) => !(OF_REPORTS.has(meter) && this.#judged.has(labels[0]!)));
     return [
       ...ofRuns,
       ...totalsOf(ofRuns),

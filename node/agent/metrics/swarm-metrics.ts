@@ -204,7 +204,7 @@ function addDurations(cached: CachedResults, all: SketchData | undefined): void 
 /** Exports the summary's totals. The agents' counters lack a killed agent's last seconds, and the load that it owed. */
 function finalReadings(run: string, results: Summary, startMs: number): Reading[] {
   const { requests, warmUp } = results;
-  // Dashboards show these counts in place of the agents' counters, which include the warm-up.
+  // Queries use these counts in place of the agents' counters, which include the warm-up.
   const [total, failed] = [allRequests(results), requests.failed + (warmUp?.failed ?? 0)];
   return [
     { meter: M.finalLoad, labels: [run], value: loadRatioOf(results), startMs },

@@ -35,7 +35,7 @@ import { isSearch, resultOf } from "../follow/summary-source.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { writeFiles } from "../output/output-files.ts";
+import { wantedOutputs, writeFiles } from "../output/output-files.ts";
 import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
@@ -63,10 +63,10 @@ export async function command({ values, positionals, io }: Invocation<"compare">
   const runs = results as Summary[];
   const judged = maxWorse === null ? null : gated(positionals, runs, maxWorse);
   const view = searches ? ofSearches(searches) : runs.length === 2 ? ofPair(runs, judged) : ofTrend(runs, judged);
-  const outputs = [
+  const outputs = wantedOutputs([
     { flag: "--html", file: values.html, render: view.page },
     { flag: "--markdown", file: values.markdown, render: view.markdown },
-  ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
+  ]);
   const print = (): void => {
     const data = { ...view.data, ...(judged && { baseline: judged.baseline, outcome: judged.outcome }) };
     if (values.json) io.stdout.write(printableLines(`${JSON.stringify(data, null, 2)}\n`));

@@ -10,17 +10,17 @@ import { findFailures } from "../follow/failure-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { unguarded } from "../output/guarded-stream.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { checkFiles, writeFiles } from "../output/output-files.ts";
+import { checkFiles, wantedOutputs, writeFiles } from "../output/output-files.ts";
 import { streamBeside } from "../output/outputs.ts";
 import { note } from "../warnings.ts";
 
 /** Exits with 0 even if the run failed, as `report` does. */
 export async function command({ values, positionals, io }: Invocation<"failures">): Promise<number> {
-  const files = [
+  const files = wantedOutputs([
     { flag: "--json", file: values.json, render: () => printableLines(`${JSON.stringify(report, null, 2)}\n`) },
     { flag: "--har", file: values.har, render: () => har(report) },
     { flag: "--curl", file: values.curl ? "-" : null, render: () => curlScript(report) },
-  ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
+  ]);
   streamBeside(files, io);
   checkFiles(files, [...positionals, ...inputFiles(values)], io);
   const report = await findFailures(positionals[0], values.to === null ? null : { ...values, to: values.to }, io);

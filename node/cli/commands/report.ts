@@ -14,7 +14,7 @@ import { isFile, isSearch, resultOf } from "../follow/summary-source.ts";
 import { clientOf, latestRun } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { writeFiles } from "../output/output-files.ts";
+import { wantedOutputs, writeFiles } from "../output/output-files.ts";
 import { checkOutputs, type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
 
 /** Exits with 0 even if the run failed. Only the commands that follow a run reflect its outcome in their exit code. */
@@ -41,9 +41,9 @@ async function writeSearch(search: Search, name: string, options: OutputOptions,
   if (other !== undefined)
     throw usageError(`${name} is a breakpoint search, which has no --${other} report`, "Use --html or --json.");
   const result = search as Breakpoint;
-  const outputs = [
+  const outputs = wantedOutputs([
     { flag: "--html", file: options.html, render: () => breakpointPage(result) },
     { flag: "--json", file: options.json, render: () => printableLines(`${JSON.stringify(search, null, 2)}\n`) },
-  ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
+  ]);
   await writeFiles(outputs, () => textStream(options, io).write(breakpointText(result)), io);
 }

@@ -27,6 +27,11 @@ export interface Output extends OutputFile {
   render(): string | Promise<string>;
 }
 
+/** Keeps the outputs for which the user gave a file. */
+export function wantedOutputs(outputs: readonly (Omit<Output, "file"> & { readonly file: string | null })[]): Output[] {
+  return outputs.flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
+}
+
 /**
  * Checks the outputs before work that may take hours. `inputs` are the files that the command reads, with `-` for stdin.
  * @throws LoadswarmError USAGE if an output cannot be written, or would overwrite an input, a key or another output

@@ -93,7 +93,7 @@ function valueOf(tags: readonly Tag[], name: string): string {
   return tags.find((tag) => tag.name === name)?.value ?? "";
 }
 
-/** The class is "none" if there was no response or the status is not HTTP's. gRPC's codes say which protocol they are of. */
+/** The class is "none" if there was no response or the status is not HTTP's. A gRPC code gets the prefix grpc. */
 function statusOf(status: string, protocol: string): { readonly kind: string; readonly code: string } {
   if (/^[1-5]\d\d$/.test(status)) return { kind: `${status[0]}xx`, code: status };
   return { kind: "none", code: protocol === "grpc" && /^\d\d?$/.test(status) ? `grpc ${status}` : "" };

@@ -1,13 +1,12 @@
 // Warns if a factor changes the proportions of a locustfile's user classes.
 
 import { isNearlyExact } from "../../../loader/mix.ts";
+import { namesOf } from "../../../loader/overrides.ts";
 import { scaledVus } from "../../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { counted } from "../../../summary/format.ts";
 import { settingsOf } from "../plan/types.ts";
-import type { Inspection, UserClass } from "./inspection.ts";
-
-const namesOf = (classes: readonly UserClass[]): string => classes.map(({ name }) => name).join(", ");
+import type { Inspection } from "./inspection.ts";
 
 export function classWarnings({ classes }: Inspection, plan: Plan, factor = plan.factor ?? 1): string[] {
   if (factor === 1) return [];

@@ -109,7 +109,7 @@ thresholds: { http_reqs: ["count>2"] }`;
     assert.equal(target.received.length, 5);
     assert.equal(stdout.match(/GET http:.*\/fine/g)?.length, 5);
     assert.equal(stdout.match(/^ {2}✓ GET \S+\/fine, .*200.*, [\d.]+ ms$/gm)?.length, 5, stdout);
-    assert.doesNotMatch(stdout, /authorization/i);
+    assert.doesNotMatch(stdout, /authorization|kept-private/i);
     const whole = await ours(`debug one.py --target ${target.url} --verbose`, place);
     assert.match(whole.stdout, /authorization/i);
     assert.doesNotMatch(whole.stdout, /kept-private/);

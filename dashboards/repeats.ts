@@ -4,10 +4,11 @@
 const OVER_RANGE = /\b(?:rate|increase)\([\w${}]+?\{(run_id=~?"[^"]*")[^()]*\}\[\$__range\](?: @ end\(\))?\)/g;
 
 /**
- * Leaves out the agents that had another repeat in `window` than the last one in `range` that was published by `began`. Those of a release that
- * pushes no time of publication stay. A hidden variable spares Prometheus this work if the run was not repeated.
+ * Keeps only the agents of the chosen repeat, which is the last one in `range` that was published before `began`.
+ * `window` says where to look for each agent's own repeat. A hidden variable spares Prometheus this work if the run
+ * was not repeated.
  */
-export function ofLatestRepeat(
+export function ofChosenRepeat(
   series: string,
   run: string,
   range = "[$__range]",
@@ -19,7 +20,7 @@ export function ofLatestRepeat(
 }
 
 /** Restricts every rate over the whole time range to the chosen repeat. */
-export const withRatesOfLatestRepeat = (expr: string): string =>
+export const withRatesOfChosenRepeat = (expr: string): string =>
   expr.replace(OVER_RANGE, (series: string, run: string) =>
-    ofLatestRepeat(series, run, series.slice(series.indexOf("[$__range]"), -1)),
+    ofChosenRepeat(series, run, series.slice(series.indexOf("[$__range]"), -1)),
   );
