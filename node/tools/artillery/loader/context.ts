@@ -39,6 +39,8 @@ export interface Findings {
   readonly stepNames: Map<string, number>;
   readonly endpoints: Set<string>;
   hasChecks: boolean;
+  /** True if a URL does not spell out its origin, and so may lead to the target. */
+  usesTarget: boolean;
 }
 
 export interface FlowContext {

@@ -50,7 +50,13 @@ export function convertScript(script: Script, flags: ArtilleryFlags, env: Enviro
   const load = loadOf(config, env, configAt);
   const files = { folder: dirname(file), env, maxFilesBytes: flags["max-files-size"] ?? undefined, store };
   const payloads = new Payloads(config["payload"], files, configAt.below("payload"));
-  const findings: Findings = { origins: new Set(), stepNames: new Map(), endpoints: new Set(), hasChecks: false };
+  const findings: Findings = {
+    origins: new Set(),
+    stepNames: new Map(),
+    endpoints: new Set(),
+    hasChecks: false,
+    usesTarget: false,
+  };
   const scope = new Scope(
     new Map([...builtInVariables(settings.target, environment), ...payloads.variables]),
     new Map([...payloads.lists, ...deferredVariables(config["variables"], configAt.below("variables"))]),
@@ -70,7 +76,7 @@ export function convertScript(script: Script, flags: ArtilleryFlags, env: Enviro
   const waitMs = Math.min(MAX_GRACEFUL_STOP_MS, Math.max(MIN_GRACEFUL_STOP_MS, longestMs(flow, settings.timeoutMs)));
   const plan = {
     name: nameOf(file),
-    target: targetsOf(settings, findings.origins, configAt.below("target")),
+    target: targetsOf(settings, findings, configAt.below("target")),
     ...tlsOf(config, configAt, lateSetting),
     defaults: defaultsOf(config, settings, findings.origins, isForReport),
     ...filled("data", payloads.tables),
@@ -102,6 +108,8 @@ export function ensuredBy(config: Values, env: Environment, at: Place): Bound[] 
   return boundsOf(mapOf(setting(config["ensure"], env)), at.below("ensure"));
 }
 
+export const isUrl = (target: string): boolean => /^(?:http|ws)s?:$/.test(URL.parse(target)?.protocol ?? "");
+
 export function checkTarget(config: Values, environment: string | null, at: Place): void {
   const names = Object.keys(mapOf(config["environments"])).join(", ");
   const choice = `choose one (${names}) with --environment NAME`;
@@ -116,7 +124,9 @@ export function checkTarget(config: Values, environment: string | null, at: Plac
     at.below("environments").note(`has no ${environment}, so none was applied, as under Artillery`);
 }
 
-function targetsOf({ target: whole, env }: Settings, origins: ReadonlySet<string>, at: Place): unknown {
+function targetsOf({ target: whole, env }: Settings, { origins, usesTarget }: Findings, at: Place): unknown {
+  // Artillery accepts any text as a target that no step uses.
+  if (!usesTarget && origins.size > 0 && !isUrl(presentOf(whole, env))) return at.gives([...origins]);
   const target = splitWsTarget(whole)?.origin ?? whole;
   const own = URL.parse(presentOf(target, env))?.origin;
   const others = [...origins].filter((origin) => origin !== own);

@@ -148,7 +148,10 @@ export function urlTemplate(text: string, { scope, settings, findings }: FlowCon
   const start = /^(?:(?:http|ws)s?:\/\/|\{\{\s*\$(?:env|processEnvironment)\.)[^/?#]*/.exec(text)?.[0] ?? "";
   const origin = URL.parse(String(setting(start, settings.env)))?.origin;
   if (origin !== undefined && !origin.includes("{")) findings.origins.add(origin);
-  else if (start !== "") at.note("its host is not known before the run, and only the plan's targets get requests");
+  else {
+    findings.usesTarget = true;
+    if (start !== "") at.note("its host is not known before the run, and only the plan's targets get requests");
+  }
   // Drop `| raw` from a leading variable, because a plan never escapes a variable at the start of a URL.
   return template(text, scope, at, true).replace(/^(\{\{ [^{}]*) \| raw \}\}/, "$1 }}");
 }

@@ -57,9 +57,9 @@ export interface Package {
   readonly isOfTest: boolean;
   /** False if it was not imported while the locustfile was. */
   readonly isLoaded: boolean;
-  /** True if it has entry points or a .pth file. An agent cannot report that it is missing, because no import fails. */
+  /** True if it has entry points or acts at the start. An agent cannot report it missing, because no import fails. */
   readonly isPlugIn: boolean;
-  /** True if it has a .pth file, or is imported with Locust. */
+  /** True if it has a .pth or .start file, or is imported with Locust. */
   readonly actsAtStart: boolean;
   readonly files: readonly (readonly [name: string, path: string])[];
   /** For a package that travels with its compiled parts, the tags of its wheel. */
@@ -113,6 +113,7 @@ export async function withPackages(
   const locust = packages.find(({ name }) => name === "locust")?.version;
   const imageHint = `Give the agents an image with them: ${pythonImageCommand(python, locust)}`;
   checkLacking(packages, ofAgents[PYTHON]!, imageHint, warn);
+  checkVersions(packages, ofAgents, imageHint);
   const able = packages.filter(({ state }) => state === "sent");
   // Only its archive tells how large a compiled package is on its way.
   const archives = new Map<Package, Uint8Array>();
@@ -173,6 +174,19 @@ function checkLacking(
   const hint = reasons.size > 0 ? `A later version may have a wheel. ${imageHint}` : imageHint;
   if (lacking.some(({ isLoaded }) => isLoaded)) throw new LoadswarmError("PLAN_INVALID", problems, hint);
   warn(`${problems}; the run ends if a task imports one. ${hint}`);
+}
+
+/** Refuses a test whose imports would get another minor version, which may behave differently. Locust's own are exempt. */
+function checkVersions(packages: readonly Package[], ofAgents: Installed, imageHint: string): void {
+  const minorOf = (version: string): string => `${/^\d+(\.\d+)?/.exec(version)?.[0]}.0`.split(".", 2).join(".");
+  const problems = packages
+    .filter(({ name, state, isImported }) => isImported && name in ofAgents && state !== "sent" && state !== "locust")
+    .filter(({ name, version }) => minorOf(version) !== minorOf(ofAgents[name]!))
+    .map(
+      ({ name, version, reason }) =>
+        `the agents have ${name} ${ofAgents[name]}, and your ${version} ${reason ?? "cannot replace it"}`,
+    );
+  if (problems.length > 0) throw new LoadswarmError("PLAN_INVALID", problems.join("; "), imageHint);
 }
 
 function ownVersionsText(unsent: readonly Package[], ofAgents: Installed): string | null {

@@ -256,3 +256,25 @@ it("each file that an array in a processor names travels", async () => {
     photos,
   );
 });
+
+describe("a target that is no URL", () => {
+  write("sdk.cjs", "exports.call = async () => {};");
+  const processor = "./sdk.cjs";
+  const other = "http://127.0.0.1:1/a";
+  for (const [config, scenario, isUsed] of [
+    [{ processor }, { flow: [{ function: "call" }] }, false],
+    [{ processor }, { flow: [{ get: { url: other } }] }, false],
+    [{ processor }, { engine: "ws", flow: [{ connect: "ws://127.0.0.1:1" }] }, false],
+    [{ processor }, { engine: "ws", flow: [{ connect: { function: "call" } }] }, false],
+    [{ processor }, { flow: [{ loop: [{ get: { url: "/a" } }], count: 1 }] }, true],
+    [{ processor }, { flow: [{ get: { url: "{{ target }}/a" } }] }, true],
+    [{ processor }, { engine: "ws", flow: [{ send: "a" }] }, true],
+    [{}, { flow: [{ get: { url: other } }] }, false],
+    [{}, { flow: [{ get: { url: other } }, { get: { url: "/a" } }] }, true],
+  ])
+    it(`is ${isUsed ? "refused" : "accepted"} for ${JSON.stringify({ ...config, ...scenario })}`, async () => {
+      const test = { config: { target: "the broker:9092", ...config }, scenarios: [scenario] };
+      const { code, err } = await runCli(["validate", write("any.yml", JSON.stringify(test))]);
+      assert.deepEqual([code, /config\.target: /.test(err)], isUsed ? [104, true] : [0, false], err);
+    });
+});

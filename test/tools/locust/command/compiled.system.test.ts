@@ -47,6 +47,7 @@ const cwd = folderWith({
   "later.py": fileWith("import patched", '"/" + patched.VERSION'),
   "pinned.py": fileWith("import minor, pinning", '"/"'),
   "private.py": fileWith("import coded, described, moved", '"/" + coded.OWNER'),
+  "started.py": fileWith("import started", '"/" + "/".join(started.SEEN)'),
   "lacking.py": fileWith("import older", '"/"'),
 });
 
@@ -108,7 +109,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     assert.doesNotMatch(again.output, /Getting (quick|newer)|Sending/);
   });
 
-  it("get them with uv if that has installed the packages", WITH_UV, async () => {
+  it("get them with uv if that has installed the packages, even if its settings ask for a build", WITH_UV, async () => {
     const folder = folderWith({});
     const env = { PATH: `${UV_FOLDER}:${process.env.PATH}`, UV_DEFAULT_INDEX: index.url, UV_NO_CACHE: "1" };
     const python = virtualPythonIn(folder);
@@ -116,9 +117,37 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     execFileSync("uv", ["pip", "install", "-q", ...flags, "quick"], { env });
     // The package now looks as if it was installed on a Mac.
     writeFileSync(`${folder}/site-packages/quick-1.0.dist-info/WHEEL`, "Tag: cp39-abi3-macosx_11_0_arm64\n");
-    const { code, received, output } = await run("word.py", { python, XDG_CACHE_HOME: folder, ...env });
+    // The index has no source, so a request to build would fail.
+    writeFileSync(`${folder}/uv.toml`, 'no-binary-package = ["quick"]\n');
+    const list = `${folder}/list.txt`;
+    writeFileSync(list, "--no-binary quick\n");
+    const settings = {
+      UV_CONFIG_FILE: `${folder}/uv.toml`,
+      UV_CONSTRAINT: list,
+      UV_OVERRIDE: list,
+      XDG_CACHE_HOME: folder,
+    };
+    const { code, received, output } = await run("word.py", { python, ...settings, ...env });
     assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
     assert.match(output, /Getting quick 1\.0 .* with uv/);
+  });
+
+  it("run .start files in the order of PEP 829, unless the user's Python ignores them", async () => {
+    const files = {
+      "a.start": "# A comment\nstarted:missing\nstarted\nstarted:Steps.add\n",
+      "a.pth": "import started; started.SEEN.append('replaced')\n",
+      "b.pth": "import started; started.SEEN.append('pth')\n",
+    };
+    const code = "SEEN = []\nclass Steps:\n    def add(): SEEN.append('start')\n";
+    const packages = [{ name: "started", tag: "py3-none-any", code, files }];
+    const folder = folderWith({});
+    buildWheels(LOCUST_2.python, folder, packages);
+    install(LOCUST_2.python, folder, `${folder}/site-packages`, "started");
+    const now = await run("started.py", { python: virtualPythonIn(folder) });
+    assert.deepEqual([now.code, now.received], [0, twice("/pth/start")], now.output);
+    assert.match(now.output, /a\.start of your Python fails on this agent: AttributeError/);
+    const earlier = await run("started.py", installedApart(packages));
+    assert.deepEqual([earlier.code, earlier.received], [0, twice("/replaced/pth")], earlier.output);
   });
 
   it("get the build of a package that needs no libraries of the system", async () => {

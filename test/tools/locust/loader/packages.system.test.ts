@@ -104,11 +104,16 @@ describe("a locustfile with packages", LOCUST_2, () => {
       hint: /BASE=python:3\.\d+ --build-arg REQUIREMENTS=.*requirements\.txt/,
     });
     await assert.rejects(sentTo({ [PYTHON_PLATFORM]: undefined }), /in a Job: core 1\.0, speedy 1\.0$/);
-    const { names, warnings } = await sentTo({ models: "0.5", core: "0.5" });
+    await assert.rejects(sentTo({ models: "1.1", core: "2.0.0" }), {
+      code: "PLAN_INVALID",
+      message:
+        /^the agents have core 2\.0\.0, and your 1\.0 is no wheel .*; the agents have models 1\.1, and your 1\.0 /,
+    });
+    const { names, warnings } = await sentTo({ models: "1.0.5", core: "1" });
     assert.ok(!names.includes("models"));
     assert.match(
       warnings.join("\n"),
-      /speedy 1\.0, .*; the run ends if a task.*\n.*own core 0\.5 .*models 0\.5 \(yours is 1\.0\)/,
+      /speedy 1\.0, .*; the run ends if a task.*\n.*own core 1 .*models 1\.0\.5 \(yours is 1\.0\)/,
     );
   });
 

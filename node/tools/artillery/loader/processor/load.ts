@@ -40,7 +40,15 @@ import { ASSUMED_PAUSE_MS, ASSUMED_ROUNDS } from "../flow.ts";
 import { Place } from "../notes.ts";
 import { payloadsOf } from "../payload.ts";
 import { loadOf } from "../phases.ts";
-import { checkTarget, ensuredBy, MAX_GRACEFUL_STOP_MS, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
+import {
+  checkTarget,
+  ensuredBy,
+  isUrl,
+  MAX_GRACEFUL_STOP_MS,
+  MIN_GRACEFUL_STOP_MS,
+  nameOf,
+  scenarioOf,
+} from "../plan.ts";
 import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
 import { needsJavaScript, type Script } from "../script.ts";
 import { checkKeys, noteEarlyTemplate } from "../settings.ts";
@@ -75,6 +83,7 @@ export async function loadWithProcessor(
   checkTarget(written, script.environment, configAt);
   const survey = new Survey(written);
   const flows = flowsOf(script.values, flags["scenario-name"] ?? null, env, survey, at);
+  checkTargetText(written["target"], config["target"], survey, system, configAt.below("target"));
   const { payloads, paths } = payloadsOf(written["payload"], { folder, env, maxFilesBytes }, configAt.below("payload"));
   const entry = entryOf(config["processor"], [variables["$dirname"], folder], configAt.below("processor"));
   const load = loadOf(written, env, configAt);
@@ -157,17 +166,15 @@ function configOf(written: Values, variables: Loose, env: Variables, at: Place):
   ] as const)
     for (const [name, value] of Object.entries(mapOf(mapOf(section["defaults"])["headers"])))
       noteEarlyTemplate(value, place.below("defaults", "headers", name));
-  const config: Loose = fill(written, {
-    vars: { ...variables, $env: env, $processEnvironment: env },
-    funcs: FUNCTIONS,
-  });
-  if (typeof written["target"] === "string" && !/^(?:http|ws)s?:$/.test(URL.parse(config["target"])?.protocol ?? "")) {
-    const unset = [...variablesIn(written["target"])].find((name) => !(name in env));
-    const fault =
-      unset === undefined ? "must be an http, https, ws or wss URL" : `needs the environment variable ${unset}`;
-    at.below("target").refuse(fault);
-  }
-  return config;
+  return fill(written, { vars: { ...variables, $env: env, $processEnvironment: env }, funcs: FUNCTIONS });
+}
+
+/** A target that no step uses may be any text, such as the HOST:PORT that a function passes to an SDK. */
+function checkTargetText(written: unknown, target: string, { usesTarget }: Survey, env: Variables, at: Place): void {
+  if (typeof written !== "string" || isUrl(target)) return;
+  const unset = [...variablesIn(written)].find((name) => !(name in env));
+  if (unset !== undefined) at.refuse(`needs the environment variable ${unset}`);
+  else if (usesTarget) at.refuse("must be an http, https, ws or wss URL");
 }
 
 function flowsOf(values: Values, chosen: string | null, env: Environment, survey: Survey, at: Place) {

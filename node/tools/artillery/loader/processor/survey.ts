@@ -16,10 +16,14 @@ import { HOOKS, REQUEST_KEYS } from "../request.ts";
 import { engineOf } from "../scenarios.ts";
 import { hasTemplate } from "../templates.ts";
 
+const OF_TARGET = /^(?:\/|\{\{\s*target\s*\}\})/;
+
 export class Survey {
   /** The paths of the files that requests upload. A path may contain templates. */
   readonly uploads: { readonly path: string; readonly at: Place }[] = [];
   hasEndlessLoop = false;
+  /** True if a step is certain to connect to `config.target`. */
+  usesTarget = false;
   readonly #calls: { readonly name: string; readonly at: Place }[] = [];
   readonly #conditions: { readonly text: string; readonly at: Place }[] = [];
   /** The `whileTrue` functions of loops that have no other way to end. */
@@ -42,6 +46,11 @@ export class Survey {
     }
     if (!Array.isArray(written["flow"])) at.below("flow").refuse("must be a list of steps");
     else if (engine !== null) this.#steps(written["flow"], engine, at.below("flow"));
+    if (engine === "ws") {
+      const { connect } = mapOf(listOf(written["flow"]).flat()[0]);
+      const own = isMap(connect) ? connect : { target: connect };
+      this.usesTarget ||= !own["function"] && OF_TARGET.test(String(own["target"] ?? "/"));
+    }
     return { ...written, engine, flow: listOf(written["flow"]).flat() };
   }
 
@@ -129,6 +138,7 @@ export class Survey {
     const options = isMap(written) ? written : { url: written };
     if (!(options["url"] || options["uri"])) at.refuse("needs a url");
     this.#urls.push(options["url"] || options["uri"]);
+    this.usesTarget ||= OF_TARGET.test(String(options["url"] || options["uri"]));
     checkRequestOptions(options, at);
     if (options["beforeRequest"] === undefined && options["afterResponse"] === undefined)
       at.noteOthers(options, REQUEST_KEYS);

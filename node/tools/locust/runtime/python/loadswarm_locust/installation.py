@@ -17,6 +17,8 @@ from .loading import is_installed, is_own_file
 from .platforms import applies
 
 BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
+#: Python reads the files with these endings when it starts. PEP 829 has added the second.
+_START_FILES = (".pth", ".start") if sys.version_info >= (3, 15) else (".pth",)
 #: These files differ between two installations of one package, and direct_url.json may hold a password.
 _OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_\w+\.json)$|(^|/)__pycache__/")
 #: A package installs these below Python's prefix for other programs, and does not read them.
@@ -150,6 +152,9 @@ class Package:
         names = [
             name for name in self.listed if not name.startswith(("../", "/")) and not _OF_INSTALLATION.search(name)
         ]
+        if ".start" not in _START_FILES:
+            # An agent would run what this Python ignores.
+            names = [name for name in names if "/" in name or not name.endswith(".start")]
         if self.sources:
             # The code takes the place of the files that lead to it.
             names = [name for name in names if name.startswith(f"{self._entry}/")]
@@ -177,8 +182,8 @@ class Package:
         }
 
     @property
-    def has_pth(self) -> bool:
-        return not self.sources and any(name.endswith(".pth") and "/" not in name for name in self.listed)
+    def has_start_file(self) -> bool:
+        return not self.sources and any(name.endswith(_START_FILES) and "/" not in name for name in self.listed)
 
     @property
     def has_entry_points(self) -> bool:
@@ -276,12 +281,13 @@ class Installation:
     def loose_start_files(self, roots: Iterable[str]) -> list[str]:
         """Lists the files in `roots` whose code Python runs when it starts, and which belong to no package."""
         listed = {os.path.join(each.root, name) for each in self.by_name.values() for name in each.listed}
-        paths = [path for root in roots for name in ("*.pth", "sitecustomize.py") for path in Path(root).glob(name)]
+        patterns = [*(f"*{ending}" for ending in _START_FILES), "sitecustomize.py"]
+        paths = [path for root in roots for pattern in patterns for path in Path(root).glob(pattern)]
         return sorted(
             path.name
             for path in paths
-            if str(path) not in listed and path.name not in ("_virtualenv.pth", "distutils-precedence.pth")
-            if path.suffix == ".py" or any(line.startswith("import") for line in _lines_of(str(path)))
+            if str(path) not in listed and path.stem not in ("_virtualenv", "distutils-precedence")
+            if path.suffix != ".pth" or any(line.startswith("import") for line in _lines_of(str(path)))
         )
 
     def of_other_platforms(self) -> set[str]:

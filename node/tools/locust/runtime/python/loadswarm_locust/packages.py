@@ -124,7 +124,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     others = {each for each in here.by_name.values() if each.name != "pip" or each in of_test} - same
     in_environment = {each for each in others if shared is not None and each.root not in shared}
     # A compiled package that cannot travel costs a trial import, so it must be in use or be a plug-in.
-    offered = {each for each in in_environment if not each.is_compiled or each.has_entry_points or each.has_pth}
+    offered = {each for each in in_environment if not each.is_compiled or each.has_entry_points or each.has_start_file}
     wanted = here.closure(imported | offered, ends=fixed)
     suitable = {each for each in others if accepts(each.python, theirs[PYTHON])}
     compiled = None
@@ -179,7 +179,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
             for group in (imported, of_test, owners):
                 group.update([package] if parent in group else [])
     # The .pth file of setuptools only concerns the building of packages.
-    at_start = here.owners_of(job["loadedAtStart"]) | {each for each in packages if each.has_pth}
+    at_start = here.owners_of(job["loadedAtStart"]) | {each for each in packages if each.has_start_file}
     at_start -= {here.by_name.get("setuptools")}
 
     def can_travel(name: str) -> bool:
@@ -201,7 +201,7 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
             "isImported": package in imported,
             "isOfTest": package in of_test,
             "isLoaded": package in owners,
-            "isPlugIn": package.has_entry_points or (package.has_pth and package in at_start),
+            "isPlugIn": package.has_entry_points or (package.has_start_file and package in at_start),
             "actsAtStart": package in at_start,
             "files": files_of(package) if state == "sent" else [],
             "tags": compiled.tags_of(found[package]) if compiled and package in found else None,

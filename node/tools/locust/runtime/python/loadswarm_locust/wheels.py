@@ -67,7 +67,8 @@ class Wheels:
         """Returns the name and the command of a tool. The package's `installer` comes first, as it knows the index."""
         uv = shutil.which("uv") or shutil.which("uv", path=os.path.dirname(sys.executable))
         version = self._platform.markers["python_full_version"]
-        common = ["install", "--no-deps", "--only-binary=:all:", f"--python-version={version}"]
+        # In uv, a user's `no-binary` setting wins over `--only-binary`, unless `:none:` clears it.
+        common = ["install", "--no-deps", "--no-binary=:none:", "--only-binary=:all:", f"--python-version={version}"]
         of_uv = [f"--python={sys.executable}", f"--python-platform={_platform_for_uv(self._platform)}"]
         if uv and installer == "uv":
             return "uv", [uv, "pip", *common, *of_uv]
@@ -144,6 +145,8 @@ class Wheels:
         # These only concern installing into an environment, which is not done here.
         env = {**os.environ, "PIP_REQUIRE_VIRTUALENV": "0", "PIP_PREFIX": "", "PIP_ROOT": ""}
         env = {"UV_HTTP_TIMEOUT": str(SILENCE_SECONDS), "UV_HTTP_RETRIES": "1", **env}
+        # A line `--no-binary` in the files that these name would win over our flags.
+        env = {name: value for name, value in env.items() if name not in ("UV_CONSTRAINT", "UV_OVERRIDE")}
         with tempfile.TemporaryDirectory(dir=folder.parent) as temporary:
             target = os.path.join(temporary, "wheel")
             with open(os.open(log, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as output:

@@ -9,9 +9,11 @@ import json
 import logging
 import os
 import sys
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from functools import partial
+from operator import attrgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, Iterator
 
 from .loading import LoadError, describe, fire_init, hosts_of, import_locust, is_installed, load, start_opentelemetry
 from .platforms import own_platform
@@ -68,30 +70,55 @@ def _add_packages(folder: str) -> list[str]:
     first = next((i for i, entry in enumerate(sys.path) if i > 0 and is_installed(entry)), len(sys.path))
     sys.path.insert(first, folder)
     warnings = []
-    for file in [*sorted(Path(folder).glob("[!.]*.pth")), Path(folder, "sitecustomize")]:
+
+    @contextmanager
+    def trying(name: str) -> Iterator[None]:
         try:
-            (_run_pth if file.suffix else _run_module)(folder, file)
+            yield
         except (Exception, SystemExit) as error:
-            warnings.append(f"{file.name} of your Python fails on this agent: {describe(error)}")
+            warnings.append(f"{name} of your Python fails on this agent: {describe(error)}")
+
+    # PEP 829 gives the order: all paths, then the imports of each .pth file without a .start file, then entry points.
+    code = []
+    for file in [*sorted(Path(folder).glob("[!.]*.pth")), *sorted(Path(folder).glob("[!.]*.start"))]:
+        with trying(file.name):
+            for line in map(str.strip, file.read_text("utf-8-sig").splitlines()):
+                if not line or line.startswith("#"):
+                    continue
+                if file.suffix == ".start":
+                    code.append((file.name, partial(_call_entry_point, line)))
+                elif not line.startswith(("import ", "import\t")):
+                    _add_path(os.path.abspath(os.path.join(folder, line)))
+                elif not file.with_suffix(".start").exists():
+                    code.append((file.name, partial(_run_import, folder, line)))
+    for name, run in [*code, ("sitecustomize", partial(_run_module, folder, "sitecustomize"))]:
+        with trying(name):
+            run()
     return warnings
 
 
-def _run_pth(sitedir: str, file: Path) -> None:
-    """Does what `site` does, but lets an error through. The files of namespace packages read the local `sitedir`."""
-    for line in file.read_text("utf-8-sig").splitlines():
-        if line.startswith(("import ", "import\t")):
-            exec(line)
-        elif line.strip() and not line.startswith("#"):
-            path = os.path.abspath(os.path.join(sitedir, line.rstrip()))
-            if os.path.exists(path) and path not in sys.path:
-                sys.path.append(path)
+def _add_path(path: str) -> None:
+    if os.path.exists(path) and path not in sys.path:
+        sys.path.append(path)
 
 
-def _run_module(folder: str, file: Path) -> None:
+def _run_import(sitedir: str, line: str) -> None:
+    """The .pth files of namespace packages read the local variable `sitedir`."""
+    exec(line)
+
+
+def _call_entry_point(line: str) -> None:
+    module, _, name = line.partition(":")
+    if not name:
+        raise ValueError(f"{line!r} does not have the form module:function")
+    attrgetter(name)(importlib.import_module(module))()
+
+
+def _run_module(folder: str, name: str) -> None:
     """Imports a module if `folder` has it, even if the agent's Python has imported its own under that name."""
-    spec = importlib.machinery.PathFinder.find_spec(file.name, [folder])
+    spec = importlib.machinery.PathFinder.find_spec(name, [folder])
     if spec and spec.loader:
-        module = sys.modules[file.name] = importlib.util.module_from_spec(spec)
+        module = sys.modules[name] = importlib.util.module_from_spec(spec)
         spec.loader.exec_module(module)
 
 
