@@ -40,14 +40,14 @@ class Ceilings:
         #: The greenlets of the users have an account each. That of all users has the time of those that are left out.
         self._accounts: dict[Any, Account] = {}
         self._all = Account()
-        self._has_limit = False
+        self.has_limit = False
         self._left_out = 0.0
         self._counted_at = monotonic()
 
     def allowed_users(self, total: int, limit: int | None, part: float) -> int:
         """Returns how many of the swarm's `total` users may run. This process accounts for a `part` of the others."""
         allowed = min(total, limit or total)
-        self._has_limit |= limit is not None
+        self.has_limit |= limit is not None
         self._count_left_out()
         self._left_out = (total - allowed) * part
         return allowed
@@ -58,7 +58,7 @@ class Ceilings:
             for kind in (TaskSet, DefaultTaskSet):
                 kind.execute_task = self._paced(kind.execute_task)
         self._rate = rate
-        self._has_limit = True
+        self.has_limit = True
 
     def pace_start(self, user: Any) -> None:
         """Makes a new user wait before `on_start`, which may send requests too."""
@@ -77,9 +77,9 @@ class Ceilings:
         user.run = paced
 
     def on_iteration(self, greenlet: Any, seconds: float) -> None:
-        if self._has_limit:
-            self._missed["vus"] += self._all.on_iteration(seconds)
-            self._missed["rate"] += self._account_of(greenlet).on_iteration(seconds)
+        """Takes the end of an iteration. It is called only if `has_limit` is set."""
+        self._missed["vus"] += self._all.on_iteration(seconds)
+        self._missed["rate"] += self._account_of(greenlet).on_iteration(seconds)
 
     def on_end(self, greenlet: Any, running: float | None) -> None:
         """Takes the end of a user, `running` seconds into an iteration or in a wait."""

@@ -6,13 +6,14 @@ import errno
 import http.client
 import ipaddress
 import re
-import sys
 from typing import Any, Callable
 from urllib.parse import urlsplit
 
 import gevent
 from gevent import monkey
 from geventhttpclient.client import HTTPClient
+
+from . import audit
 
 #: The outcome of the allow-list check is cached for this many addresses.
 MAX_REMEMBERED = 10_000
@@ -66,13 +67,13 @@ class Guard:
             self._name_of.update((info[4][0], name) for info in infos if info[4][0] != name)
             return infos
 
-        def audit(event: str, args: tuple[Any, ...]) -> None:
-            if event in {"socket.connect", "socket.sendto", "socket.sendmsg"} and isinstance(args[1], tuple):
+        def on_sending(_event: str, args: tuple[Any, ...]) -> None:
+            if isinstance(args[1], tuple):
                 host = args[1][0]
                 self._check(host.decode() if isinstance(host, bytes) else host)
 
         resolver.getaddrinfo = getaddrinfo
-        sys.addaudithook(audit)
+        audit.listen(audit.SENDING, on_sending)
         self._watch_proxies()
 
     def _watch_proxies(self) -> None:

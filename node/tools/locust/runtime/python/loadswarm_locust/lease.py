@@ -22,7 +22,8 @@ class Lease:
         self.waiting: set[Any] = set()
         self._is_needed_by = is_needed_by
         self._on_exempt = on_exempt
-        self._until = -math.inf
+        #: Code that runs for each request compares this itself, which is cheaper than calling `wait`.
+        self.until = -math.inf
         self._changed = Event()
 
     def install(self) -> None:
@@ -30,16 +31,17 @@ class Lease:
         self._wait_before(HttpSession, "request")
         if fast := sys.modules.get("locust.contrib.fasthttp"):
             self._wait_before(fast.FastHttpSession, "request")
-        for name in ("connect", "send", "sendall", "sendto"):
+        self._wait_before_sendall()
+        for name in ("connect", "send", "sendto"):
             self._wait_before(socket.socket, name)
         for name in ("send", "write"):
             self._wait_before(ssl.SSLSocket, name)
 
     def is_valid(self) -> bool:
-        return monotonic() < self._until
+        return monotonic() < self.until
 
     def renew(self, until: float) -> None:
-        self._until = until
+        self.until = until
         if self.is_valid():
             self.wake()
 
@@ -50,7 +52,7 @@ class Lease:
         changed.set()
 
     def wait(self) -> None:
-        while monotonic() >= self._until and self._is_needed_by(current := getcurrent()):
+        while monotonic() >= self.until and self._is_needed_by(current := getcurrent()):
             self.waiting.add(current)
             try:
                 self._changed.wait()
@@ -68,16 +70,33 @@ class Lease:
         @wraps(method)
         def leased(*args: Any, **kwargs: Any) -> Any:
             # A request that has begun may finish, because the wait would count as the target's time.
-            if monotonic() >= self._until and not _is_nested(sys._getframe()):
+            if monotonic() >= self.until and not _is_nested(sys._getframe()):
                 self.wait_to_send()
             return method(*args, **kwargs)
 
         setattr(owner, name, leased)
 
+    def _wait_before_sendall(self) -> None:
+        """gevent's `sendall` would pass through our wrapper of `send` too, so a request is first tried as one write."""
+        plain: Any = socket.socket
+        send, sendall = plain.send, plain.sendall
+
+        @wraps(sendall)
+        def leased(sock: Any, data: Any, flags: int = 0) -> Any:
+            if monotonic() >= self.until and not _is_nested(sys._getframe()):
+                self.wait_to_send()
+            # A subclass, such as that of TLS, has a `send` of its own.
+            if type(sock) is not plain or type(data) is not bytes or not data:
+                return sendall(sock, data, flags)
+            sent = send(sock, data, flags)
+            return None if sent == len(data) else sendall(sock, memoryview(data)[sent:], flags)
+
+        plain.sendall = leased
+
 
 def _is_nested(frame: Any) -> bool:
-    """Returns whether the frame's function is also among its callers."""
+    """Returns whether another wrapper of this module is among the frame's callers."""
     caller = frame.f_back
-    while caller is not None and caller.f_code is not frame.f_code:
+    while caller is not None and caller.f_globals is not frame.f_globals:
         caller = caller.f_back
     return caller is not None

@@ -21,6 +21,8 @@ PAUSE_TICK_SECONDS = 0.01
 MIN_STALL_SECONDS = 0.002
 #: The responses that have waited for a stall are read within this time after it.
 CATCH_UP_SECONDS = 0.01
+#: Reading the CPU time is a system call, so during a stall the process counts as busy for this long after a reading.
+READING_SECONDS = 0.001
 
 _sleep = monkey.get_original("time", "sleep")
 _start_thread = monkey.get_original("_thread", "start_new_thread")
@@ -31,7 +33,8 @@ class Stalls:
         #: A request that ends before this time has waited for no stall.
         self.suspect_at = math.inf
         self._due = self._pause_due = math.inf
-        self._held_at_tick = 0.0
+        self._held_at_tick = self._held_at_reading = 0.0
+        self._read_at = -math.inf
         self._paused_seconds = 0.0
         #: The start and end of each stall that has just ended, and how much of it was CPU time or a pause.
         self._recent: list[tuple[float, float, float]] = []
@@ -47,8 +50,11 @@ class Stalls:
         """Notes a request that has ended at `suspect_at` or later."""
         if not isinstance(ms, (int, float)):
             return
-        sent = now - ms / 1000
-        added = sum(max(0.0, min(held, end - max(begin, sent))) for begin, end, held in self._stalls_at(now))
+        sent, added = now - ms / 1000, 0.0
+        for begin, end, held in self._stalls_at(now):
+            if end > sent and held > 0:
+                overlap = end - (begin if begin > sent else sent)
+                added += held if held < overlap else overlap
         if added >= MIN_STALL_SECONDS:
             self._added_ms.append(round(1000 * added))
 
@@ -64,7 +70,10 @@ class Stalls:
     def _stalls_at(self, now: float) -> list[tuple[float, float, float]]:
         if now - self._due < MIN_STALL_SECONDS:
             return self._recent
-        return [*self._recent, (self._due, now, self._held(now) - self._held_at_tick)]
+        if now - self._read_at > READING_SECONDS:
+            self._read_at, self._held_at_reading = now, self._held(now)
+        held = self._held_at_reading + (now - self._read_at) - self._held_at_tick
+        return [*self._recent, (self._due, now, held)]
 
     def _tick(self) -> None:
         now = perf_counter()

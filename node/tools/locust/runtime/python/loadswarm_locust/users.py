@@ -126,8 +126,7 @@ class Users:
 
     def _listen(self) -> None:
         events, results, finishing, since = self._environment.events, self._results, self._finishing, self._since
-        stalls = results.stalls
-        wait_for_lease, wait_to_send = self.lease.wait, self.lease.wait_to_send
+        stalls, lease, ceilings = results.stalls, self.lease, self.ceilings
 
         def on_request(
             request_type: Any,
@@ -156,10 +155,8 @@ class Users:
             if now > self._alive_at:
                 self._say_alive()
             # A client that is written in C can wait nowhere else within a task. Locust's own clients give a URL.
-            if url is None:
-                wait_to_send()
-            else:
-                wait_for_lease()
+            if monotonic() >= lease.until:
+                (lease.wait_to_send if url is None else lease.wait)()
 
         def on_failure(exception: Any, **rest: Any) -> None:
             on_request(exception=exception or repr(exception), **rest)
@@ -192,7 +189,8 @@ class Users:
 
         def sleep(task_set: Any, seconds: float) -> None:
             locust_sleep(task_set, seconds)
-            wait_for_lease()
+            if monotonic() >= lease.until:
+                lease.wait()
 
         def wait(task_set: Any) -> None:
             if finishing:
@@ -200,8 +198,10 @@ class Users:
             locust_wait(task_set)
             current, now = getcurrent(), perf_counter()
             if current in since:
-                results.completed_ms.append(1000 * (now - since[current]))
-                self.ceilings.on_iteration(current, now - since[current])
+                seconds = now - since[current]
+                results.completed_ms.append(1000 * seconds)
+                if ceilings.has_limit:
+                    ceilings.on_iteration(current, seconds)
                 results.started += 1
                 self._own[current][1] += 1
                 since[current] = now

@@ -12,7 +12,7 @@ import sys
 from contextlib import suppress
 from typing import Any, Callable
 
-from . import variables
+from . import audit, variables
 from .imports import MissedImports, importer
 from .loading import is_own_file
 
@@ -99,7 +99,7 @@ class Uses:
     def install(self) -> None:
         import ssl
 
-        sys.addaudithook(self._on_event)
+        audit.listen(["open", "sqlite3.connect", "os.listdir", "os.scandir", *_GLOBS], self._on_event)
         watch_probes(lambda path: self._look("probed", path))
         variables.watch(self._on_unset, only_missing=True)
         variables.watch_listing(self._on_listing)
@@ -175,8 +175,10 @@ class Uses:
         return watched
 
     def _on_event(self, event: str, args: tuple[Any, ...]) -> None:
+        # The frame between is that of the hook.
+        caller = sys._getframe(2).f_code.co_name
         if event == "open":
-            if sys._getframe(1).f_code.co_name in _BY_DESCRIPTOR:
+            if caller in _BY_DESCRIPTOR:
                 return
             flags = args[2]
             if not flags & (os.O_WRONLY | os.O_TRUNC):
@@ -188,7 +190,7 @@ class Uses:
         elif event == "sqlite3.connect":
             self._look("read", args[0])
         elif event in ("os.listdir", "os.scandir") and not isinstance(args[0], int):
-            if not _callers()[0] & {"glob", "shutil"} and sys._getframe(1).f_code.co_name != "_select_from":
+            if not _callers()[0] & {"glob", "shutil"} and caller != "_select_from":
                 self._look("listed", os.path.join(os.fsdecode(args[0] or "."), "*"))
         elif event in _GLOBS:
             pattern = os.path.join(*map(os.fsdecode, args[: _GLOBS[event] + 1]))

@@ -15,6 +15,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, Iterator
 
+from . import audit
 from .loading import LoadError, describe, fire_init, hosts_of, import_locust, is_installed, load, start_opentelemetry
 from .platforms import own_platform
 from .uses import Uses
@@ -127,11 +128,11 @@ def _start_offline(folder: str) -> list[str]:
     _check_compiled(folder)
     is_starting = True
 
-    def refuse(event: str, _args: tuple[Any, ...]) -> None:
-        if is_starting and event in ("socket.connect", "socket.sendto", "socket.sendmsg"):
+    def refuse(_event: str, _args: tuple[Any, ...]) -> None:
+        if is_starting:
             raise PermissionError("a package may not use the network before Locust is imported")
 
-    sys.addaudithook(refuse)
+    audit.listen(audit.SENDING, refuse)
     warnings = _add_packages(folder)
     import_locust()
     is_starting = False
