@@ -47,7 +47,7 @@ const cwd = folderWith({
   "later.py": fileWith("import patched", '"/" + patched.VERSION'),
   "pinned.py": fileWith("import minor, pinning", '"/"'),
   "private.py": fileWith("import coded, described, moved", '"/" + coded.OWNER'),
-  "started.py": fileWith("import started", '"/" + "/".join(started.SEEN)'),
+  "order.py": fileWith("import started", '"/" + "/".join(started.SEEN)'),
   "lacking.py": fileWith("import older", '"/"'),
 });
 
@@ -143,10 +143,10 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     const folder = folderWith({});
     buildWheels(LOCUST_2.python, folder, packages);
     install(LOCUST_2.python, folder, `${folder}/site-packages`, "started");
-    const now = await run("started.py", { python: virtualPythonIn(folder) });
+    const now = await run("order.py", { python: virtualPythonIn(folder) });
     assert.deepEqual([now.code, now.received], [0, twice("/pth/start")], now.output);
     assert.match(now.output, /a\.start of your Python fails on this agent: AttributeError/);
-    const earlier = await run("started.py", installedApart(packages));
+    const earlier = await run("order.py", installedApart(packages));
     assert.deepEqual([earlier.code, earlier.received], [0, twice("/replaced/pth")], earlier.output);
   });
 

@@ -25,6 +25,11 @@ for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
     assert.deepEqual(JSON.parse(stdout), ["lacking"]);
   });
 
+for (const [version, locust] of Object.entries({ 1: LOCUST_1, 2: LOCUST_2 }))
+  it(`Locust ${version} begins a write only with a lease, and finishes it without one`, locust, async () => {
+    await assert.doesNotReject(run(locust.python, "writing.py"));
+  });
+
 it("names the tables of pandas and NumPy that have changed, and none that was only read", WITH_PANDAS, async () => {
   const { stdout } = await run(LOCUST_2.python, "tables.py", PANDAS_FOLDER);
   assert.deepEqual(JSON.parse(stdout), ["array", "cell", "column", "inner", "rows", "series", "shorter"]);
