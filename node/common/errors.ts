@@ -33,6 +33,7 @@ const CODES = {
   UNAUTHORIZED: EXIT.invalid,
   STOPPED: EXIT.stoppedByPerson,
   SCRIPT_FAILED: EXIT.scriptFailed,
+  SCRIPT_REJECTED: EXIT.scriptFailed,
   SCRIPT_ABORTED: EXIT.abortedByThreshold,
   UNREACHABLE: EXIT.unreachable,
   OUTPUT_FAILED: EXIT.internal,

@@ -30,12 +30,17 @@ export function proxyFor(url: URL, env: Environment): string | null {
   const address = { host: url.hostname.replace(/^\[|\]$|\.$/g, ""), port: Number(url.port || (isSecure ? 443 : 80)) };
   const given = read(name).trim();
   if (given === "" || exempt.split(/[\s,]+/).some((entry) => isExempted(entry, address))) return null;
+  return checkedProxy(given, name, `, or add ${url.hostname} to NO_PROXY`);
+}
+
+/** `name` is the variable that has the value `given`. @throws LoadswarmError CONFIG_INVALID */
+export function checkedProxy(given: string, name: string, otherRemedy = ""): string {
   const proxy = URL.parse(given.includes("://") ? given : `http://${given}`);
   if (proxy !== null && /^https?:$/.test(proxy.protocol) && !/%(?![\da-f]{2})/i.test(proxy.href)) return proxy.href;
   // The error does not show the variable's value, because the value may contain a password.
   throw invalidConfig(
     `${name} is not the URL of an HTTP proxy`,
-    `write http://[USER:PASSWORD@]HOST:PORT with percent-encoding, or add ${url.hostname} to NO_PROXY`,
+    `write http://[USER:PASSWORD@]HOST:PORT with percent-encoding${otherRemedy}`,
   );
 }
 

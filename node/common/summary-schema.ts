@@ -205,6 +205,8 @@ export const PHASE_SUMMARY = v.object({
   durationSeconds: amount,
   error: optional(v.string()),
   timedOut: flag,
+  /** A script's promise was rejected, or could never settle. */
+  inPromise: flag,
 });
 
 export const SERIES_POINT = v.object({

@@ -70,6 +70,8 @@ export interface PhaseResult {
   readonly data: string | null;
   readonly error: string;
   readonly timedOut?: true;
+  /** A promise of the script was rejected or could never settle, for which k6 has an exit code of its own. */
+  readonly inPromise?: true;
   readonly outcomes?: SetupOutcomes;
   readonly series: readonly Series[];
 }

@@ -173,6 +173,7 @@ export interface PhaseRecord {
     readonly data: string | null;
     readonly error: string;
     readonly timedOut?: true;
+    readonly inPromise?: true;
     readonly outcomes?: SetupOutcomes;
   };
 }

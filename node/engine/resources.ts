@@ -60,6 +60,8 @@ export interface PhaseResult {
   /** The error message with secrets masked, or "" if the phase passed. */
   readonly error: string;
   readonly timedOut?: true;
+  /** A promise of the script was rejected or could never settle, for which k6 has an exit code of its own. */
+  readonly inPromise?: true;
   /** The requests, checks and custom metrics of the phase count in the run's results, as in k6. */
   readonly series: readonly Series[];
 }

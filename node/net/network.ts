@@ -23,6 +23,8 @@ export interface Network {
   /** The reason why the settings cannot be used, or null. If there is a reason, no request is sent. */
   readonly flaw: RequestError | null;
   readonly isInsecure: boolean;
+  /** If true, the common name of a certificate does not count as a host name (RFC 9525, 2). */
+  readonly ignoresCommonName?: boolean;
   readonly resumesSessions: boolean;
   /** If true, each handshake asks the server to staple an OCSP response. */
   readonly asksForOcsp?: boolean;

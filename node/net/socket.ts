@@ -244,13 +244,16 @@ function verifying(name: string, network: Network | undefined): ConnectionOption
   return {
     // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
     servername: isIP(name) === 0 ? name : "",
-    checkServerIdentity: (_, certificate) => errorOfName(name, certificate),
+    checkServerIdentity: (_, certificate) => errorOfName(name, certificate, network?.ignoresCommonName === true),
     rejectUnauthorized: network?.isInsecure !== true,
   };
 }
 
 /** `leafCertificate` gives one object for the same bytes, so a name that has matched it is not compared again. */
-function errorOfName(name: string, certificate: PeerCertificate): Error | undefined {
+function errorOfName(name: string, certificate: PeerCertificate, ignoresCommonName: boolean): Error | undefined {
+  // Node falls back to the common name only if the certificate has no DNS name.
+  if (ignoresCommonName && certificate.subjectaltname?.includes("DNS:") !== true)
+    return checkServerIdentity(name, { ...certificate, subject: { ...certificate.subject, CN: "" } });
   if (matchedNames.get(certificate) === name) return undefined;
   const error = checkServerIdentity(name, certificate);
   if (error === undefined) matchedNames.set(certificate, name);

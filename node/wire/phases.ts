@@ -127,7 +127,8 @@ function phaseFromWire(wire: Loose, maxDataBytes: number, maxAttempt = MAX_PHASE
   const ofSetup = message(wire, "outcomes");
   const outcomes = ofSetup && { hashes: counts(ofSetup, "hashes"), isInDoubt: ofSetup["isInDoubt"] === true };
   const timedOut = wire["timedOut"] === true && ({ timedOut: true } as const);
-  return { ...attempt, result: { ...result, ...timedOut, ...(outcomes && { outcomes }) } };
+  const inPromise = wire["inPromise"] === true && ({ inPromise: true } as const);
+  return { ...attempt, result: { ...result, ...timedOut, ...inPromise, ...(outcomes && { outcomes }) } };
 }
 
 function absencesFromWire(wire: Loose | null): Absence[] {

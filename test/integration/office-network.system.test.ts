@@ -1,9 +1,8 @@
 // Runs k6 scripts and Artillery files behind proxies and against private authorities, alone and on three agents. The
-// expectations for scripts are what k6 1.2.3 does. The nightly suite also runs them with real k6.
+// expectations for scripts are what k6 2.4 does. The nightly suite also runs them with real k6.
 // Needs: k6
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { constants, createSecureServer } from "node:http2";
@@ -15,6 +14,7 @@ import { started, startProxy } from "../protocols/support.ts";
 import { shell } from "../support/cli.ts";
 import { IS_NIGHTLY } from "../support/nightly.ts";
 import { COMMAND } from "../support/program.ts";
+import { K6, k6Missing } from "../support/real-k6.ts";
 import { acceptWebSockets } from "../support/servers/websocket.ts";
 
 async function startTargets(t) {
@@ -41,14 +41,13 @@ const artilleryFile = (config, more = {}) =>
     scenarios: [{ flow: [{ get: { url: "/cart" } }] }],
   });
 
-const k6Missing = !process.env.CI && spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH";
 const PLACES = {
   alone: { agents: 1 },
   ...(IS_NIGHTLY && { "on three agents": { agents: 3 }, "under k6": { agents: 1, isK6: true } }),
 };
 
 for (const [place, { agents, isK6 = false }] of Object.entries(PLACES)) {
-  const k6 = isK6 ? "k6 run --no-usage-report --address=" : `${COMMAND} k6 run`;
+  const k6 = isK6 ? `"${K6}" run --no-usage-report --address=` : `${COMMAND} k6 run`;
   const ours = (flags = "") => (isK6 ? "" : `--agents ${agents} --workers 1 ${flags}`);
   const run = (line, script, files = {}) => {
     const folder = dirname(scriptFile(`import http from "k6/http"; import ws from "k6/ws"; ${script}`, files));

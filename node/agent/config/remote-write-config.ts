@@ -4,7 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { invalidConfig } from "../../common/errors.ts";
 import { readOptionFile } from "../../common/option-file.ts";
-import { proxyFor } from "../../common/push-proxy.ts";
+import { checkedProxy, proxyFor } from "../../common/push-proxy.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { TREND_STATS_HINT, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
@@ -48,6 +48,9 @@ export interface RemoteWriteConfig {
   readonly insecure: boolean;
 }
 
+const K6_PROXY = "K6_PROMETHEUS_RW_PROXY";
+const K6_TLS_VERSION = "K6_PROMETHEUS_RW_TLS_MINIMUM_VERSION";
+
 /** A longer `intervalMs` would mean fewer samples for the receiver, but wider time windows in the dashboards. */
 export const REMOTE_WRITE_DEFAULTS = {
   intervalMs: 5000,
@@ -84,7 +87,7 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
     trendStats,
     receiver: {
       url: url.href,
-      proxy: proxyFor(url, env),
+      ...connectionOf(url, env),
       headers: headersOf(config.headers),
       authorization: authorizationOf(config),
       ...(auth && { identity: cloudIdentity(auth, "push", url, env) }),
@@ -95,6 +98,15 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null, env = process
     protocol: oneOf(config.protocol, ["auto", "1.0", "2.0"], "--remote-write-protocol"),
     histograms: checkHistograms(config.histograms),
     maxAgeMs: config.maxAgeMs,
+  };
+}
+
+/** k6's variables for these two settings have no option, and apply to the pushes alone. */
+function connectionOf(url: URL, env: NodeJS.ProcessEnv): Pick<ReceiverSettings, "proxy" | "minTlsVersion"> {
+  const { [K6_PROXY]: proxy, [K6_TLS_VERSION]: version } = env;
+  return {
+    proxy: proxy ? checkedProxy(proxy, K6_PROXY) : proxyFor(url, env),
+    ...(version && { minTlsVersion: `TLSv${oneOf(version, ["1.2", "1.3"] as const, K6_TLS_VERSION)}` }),
   };
 }
 

@@ -8,7 +8,7 @@ import type { Invocation } from "../invocation.ts";
 import { errorOf, loadAndWarn } from "../source/load-source.ts";
 
 /** --json reports these errors, which lie in the test itself. Other errors, such as a wrong flag, are thrown. */
-const FAULTS: readonly ErrorCode[] = ["PLAN_INVALID", "SCRIPT_FAILED", "SCRIPT_ABORTED"];
+const FAULTS: readonly ErrorCode[] = ["PLAN_INVALID", "SCRIPT_FAILED", "SCRIPT_REJECTED", "SCRIPT_ABORTED"];
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];

@@ -109,6 +109,7 @@ function attemptOf(
       ? otherwise
       : { outcome: result.outcome, ...(result.error !== "" && { error: result.error }) }),
     ...(result?.timedOut && { timedOut: true }),
+    ...(result?.inPromise && { inPromise: true }),
     agent: nameOf(member),
     attempts: attempt,
     durationSeconds: round(Math.max(0, (result?.endedAtMs ?? untilMs) - beganAtMs) / 1000),

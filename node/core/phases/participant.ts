@@ -130,8 +130,14 @@ export class Participant {
       sizeBytes > MAX_SETUP_DATA_BYTES
         ? ({ outcome: "failed", data: null, error } as const)
         : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
-    const { timedOut, outcomes } = result;
-    const ended = { ...kept, endedAtMs: nowMs, ...(timedOut && { timedOut }), ...(outcomes && { outcomes }) };
+    const { timedOut, inPromise, outcomes } = result;
+    const ended = {
+      ...kept,
+      endedAtMs: nowMs,
+      ...(timedOut && { timedOut }),
+      ...(inPromise && { inPromise }),
+      ...(outcomes && { outcomes }),
+    };
     const begun = this.#begun.get(phase);
     assert(begun !== undefined, "a phase that ends has begun");
     const attempt = { ...begun, result: ended };

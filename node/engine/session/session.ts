@@ -183,6 +183,13 @@ export class Session implements CallOwner {
     for (const call of calls) if (!goesOn(call)) call.abort(cause === "refusal");
     for (const call of this.#measured ?? []) call.abort();
   }
+
+  /** Aborts the request of one caller. Returns false if it has none. */
+  abortCallOf(caller: Caller): boolean {
+    const call = this.#calls.find((each) => each.caller === caller);
+    call?.abort();
+    return call !== undefined;
+  }
 }
 
 /** Explains why a request to `origin` is not sent. `URL.origin` is "null" for every scheme that is not a web scheme. */

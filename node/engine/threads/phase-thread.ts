@@ -46,11 +46,12 @@ port.once("message", () => {
 port.unref();
 
 post({ kind: "ready" });
-void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, error }) => {
+void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, error, inPromise }) => {
   resources.flush();
   Evidence.of(context.arena.series).flush();
   arena?.close();
   flushCompileCache();
   const credentials = credentialsOfSetup(unpacked(data) ?? "null").slice(0, MAX_CREDENTIALS);
-  post({ kind: "ended", end: { outcome, data, error: cleanerOf(context.arena.series.mask)(error), credentials } });
+  const end = { outcome, data, error: cleanerOf(context.arena.series.mask)(error), credentials };
+  post({ kind: "ended", end: { ...end, ...(inPromise && { inPromise }) } });
 });

@@ -132,14 +132,14 @@ class Receiver {
   }
 
   #poolOf(url: URL): Dispatcher {
-    const { ca, cert, key, insecure, proxy = null } = this.#settings;
+    const { ca, cert, key, insecure, proxy = null, minTlsVersion: minVersion = "TLSv1.2" } = this.#settings;
     // A receiver that names ever new hosts must not fill the agent with connections.
     const oldest = this.#pools.has(url.origin) || this.#pools.size <= MAX_REDIRECTS ? undefined : [...this.#pools][1];
     if (oldest !== undefined && this.#pools.delete(oldest[0])) void oldest[1].destroy();
     return this.#pools.getOrInsertComputed(url.origin, () => {
       const own = isSameHost(this.#url, url) ? { ca, cert, key } : { ca };
       const pem = Object.fromEntries(Object.entries(own).filter(([, text]) => text !== null));
-      const connect = { ...pem, rejectUnauthorized: !insecure };
+      const connect = { ...pem, minVersion, rejectUnauthorized: !insecure };
       return dispatcherFor(url.origin, proxy, connect, { connectTimeout: this.#connectTimeoutMs });
     });
   }

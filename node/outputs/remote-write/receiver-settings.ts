@@ -32,6 +32,7 @@ export interface ReceiverSettings {
   readonly identity?: CloudIdentity;
   /** The URL of the proxy through which the receiver is reached. */
   readonly proxy?: string | null;
+  readonly minTlsVersion?: "TLSv1.2" | "TLSv1.3";
   /** The CA certificates in PEM format, or null to use Node's default trust store. */
   readonly ca: string | null;
   readonly cert: string | null;

@@ -12,6 +12,7 @@ import { PRIVATE_FOLDERS } from "../../support/cli.ts";
 import { JMETER } from "../../support/jmeter.ts";
 import { MAIN } from "../../support/program.ts";
 import { LOCUST_2 } from "../../support/python.ts";
+import { K6, Recorded } from "../../support/real-k6.ts";
 import { namesOf, STEMS, written } from "./draw.ts";
 
 /** This variable names the entry point of another release, to show that the judge can fail. */
@@ -34,13 +35,19 @@ const SHELL = {
 };
 
 const TOOLS = {
-  k6: [join(CACHE, "loadswarm-k6/bin/k6"), "run", "--quiet", "--address="],
+  k6: [K6, "run", "--quiet", "--address="],
   artillery: [join(CACHE, "loadswarm-artillery/node_modules/.bin/artillery"), "run"],
   locust: [join(dirname(LOCUST_2.python), "locust"), "--headless", "-f"],
   jmeter: [JAVA, "-jar", join(JMETER.home, "bin/ApacheJMeter.jar"), "-n", "-t"],
 };
 
-export function skipOf(kind) {
+const recorded = new Recorded(import.meta.filename);
+/** The tools are slow to start, so the runs that differ only in their agents or in the time of the read share a result. */
+const keyOf = ({ kind, way, isSet }) => JSON.stringify([kind, way, isSet]);
+
+export function skipOf(run) {
+  const { kind } = run;
+  if (kind === "k6") return recorded.skipOf(keyOf(run));
   if (kind === "jmeter") return JMETER.skip;
   const [program] = TOOLS[kind];
   return !existsSync(program) && !process.env["CI"] && `${program} is missing (see .ci/install)`;
@@ -72,12 +79,10 @@ export class Bench {
     for (const server of this.#servers) server.close().closeAllConnections();
   }
 
-  /** The tools are slow to start, so the runs that differ only in their agents or in the time of the read share a result. */
   withTool(run) {
-    const key = JSON.stringify([run.kind, run.way, run.isSet]);
-    return this.#references.getOrInsertComputed(key, () =>
-      this.#execute(run, (file, flags) => [...TOOLS[run.kind], file, ...flags]),
-    );
+    const execute = () => this.#execute(run, (file, flags) => [...TOOLS[run.kind], file, ...flags]);
+    const ofK6 = async () => ({ counts: await recorded.valueOf(keyOf(run), async () => (await execute()).counts) });
+    return this.#references.getOrInsertComputed(keyOf(run), run.kind === "k6" ? ofK6 : execute);
   }
 
   /** The result also has `shown`, which is what the agent's API shows of the run's plan. */
@@ -110,7 +115,7 @@ export class Bench {
       ...PRIVATE_FOLDERS,
       ...Object.fromEntries(names.map((name) => [name, this.#urls.agents])),
     };
-    const programs = Object.keys(PROGRAMS).flatMap((kind) => (skipOf(kind) ? [] : PROGRAMS[kind]));
+    const programs = Object.keys(PROGRAMS).flatMap((kind) => (skipOf({ kind }) ? [] : PROGRAMS[kind]));
     const shared = Object.values(namesOf(STEMS.shared)).join(",");
     const flags = ["--workers", "1", "--allow-scripts", "--share-env", shared, ...programs];
     return this.#processes.start({ env, name: "agent", join: [], flags });

@@ -13,7 +13,7 @@ describe("the user's settings decide where the load goes", { concurrency: 4 }, (
 
   for (const seed of seedsOf("4-5,16,34,60,157", "1-200")) {
     const run = draw(seed);
-    it(described(run), { skip: skipOf(run.kind) }, async () => {
+    it(described(run), { skip: skipOf(run) }, async () => {
       const reference = await bench.withTool(run);
       assert.notDeepEqual(reference.counts, {}, reference.text);
       let ours = await bench.withLoadswarm(run);

@@ -1,4 +1,4 @@
-// Checks the formats and settings of the outputs of --out. The expected lines have the form that k6 1.2.3 writes.
+// Checks the formats and settings of the outputs of --out. The expected lines have the form that k6 writes.
 // Process: its own, because it sets the time zone.
 
 import assert from "node:assert/strict";

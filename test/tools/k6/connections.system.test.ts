@@ -2,22 +2,23 @@
 // Needs: k6, nginx, tls-servers
 
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { clientOf, requestTo } from "../../protocols/http/h1/servers.ts";
 import { driversOf, network, started } from "../../protocols/support.ts";
 import { loadswarm } from "../../support/cli.ts";
 import { freePort } from "../../support/free-port.ts";
+import { Recorded, runK6 } from "../../support/real-k6.ts";
 import { BrokerProcess } from "../../support/servers/broker-process.ts";
 import { until } from "../../support/until.ts";
 
+const recorded = new Recorded(import.meta.filename);
 const PATH = `${process.env["PATH"]}:/usr/sbin`;
 function skipWithout(...programs) {
   const missing = programs.find(
@@ -76,7 +77,7 @@ async function listening(port) {
   });
 }
 
-it("nginx and HAProxy see k6's connections", { skip: skipWithout("k6", "nginx", "haproxy") }, async (t) => {
+it("nginx and HAProxy see k6's connections", { skip: skipWithout("nginx", "haproxy") }, async (t) => {
   const [servers, fronts] = [[], []];
   for (const start of Object.values(SERVERS)) {
     const sites = [];
@@ -103,26 +104,26 @@ it("nginx and HAProxy see k6's connections", { skip: skipWithout("k6", "nginx", 
     }`,
   );
   const TOOLS = {
-    k6: (args) => promisify(execFile)("k6", ["run", "--no-usage-report", "--address", "127.0.0.1:0", ...args]),
-    loadswarm: async (args) => assert.equal((await loadswarm("k6", "run", ...args)).code, 0),
+    // Go 1.27 prefers P-384 to X25519, and earlier releases do not. docs/protocols.md names this difference.
+    k6: (args) => runK6(args, { env: { PATH, GODEBUG: "tlsdemote256ecc=0" } }),
+    loadswarm: async (args) => assert.equal((await loadswarm("k6", "run", "-q", ...args)).code, 0),
   };
   const seenWith = async (tool, renew) => {
     const name = `${tool}${renew}`;
-    await TOOLS[tool](["-q", "-e", `NAME=${name}`, "-e", `RENEW=${renew}`, script]);
+    await TOOLS[tool](["-e", `NAME=${name}`, "-e", `RENEW=${renew}`, script]);
     const linesOf = ({ folder }) => readFileSync(join(folder, "log"), "utf8").match(RegExp(`(?<=/${name} ).*`, "g"));
     await until("all is logged", () => servers.flatMap(linesOf).length === VUS * ITERATIONS * fronts.length);
+    // The ports differ from run to run, so a line loses its port. Its versions of TLS and HTTP tell the sites apart.
+    const lines = servers.flatMap(linesOf).map((line) => line.replace(/^\d+ /, ""));
+    const counts = Map.groupBy(lines.sort(), (line) => line.replace(/11E[BCD]|MLKEM768/g, ""));
     return {
-      // Later versions of k6 offer ML-KEM too, whose code is 11EC.
-      lines: servers
-        .flatMap(linesOf)
-        .map((line) => line.replace(/11EC|MLKEM768/, ""))
-        .sort(),
+      lines: Object.fromEntries([...counts].map(([line, { length }]) => [line, length])),
       connections: fronts.map(({ sockets }) => sockets.splice(0).length),
     };
   };
   for (const renew of [0, 1]) {
-    const theirs = await seenWith("k6", renew);
-    assert.equal(new Set(theirs.lines).size, fronts.length);
+    const theirs = await recorded.valueOf(renew, () => seenWith("k6", renew));
+    assert.equal(Object.keys(theirs.lines).length, fronts.length);
     assert.deepEqual(await seenWith("loadswarm", renew), theirs);
   }
 });

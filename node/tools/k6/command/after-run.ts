@@ -30,7 +30,7 @@ export interface AfterRunFlags extends ScriptFlags {
   readonly "allow-target"?: readonly string[];
   readonly "secrets-dir"?: string | null;
   /** Converts the summary data to another format before it goes to handleSummary and --summary-export. */
-  readonly reshapeSummary?: ((data: K6Summary) => object) | undefined;
+  readonly reshapeSummary?: ((data: K6Summary, source: string) => object) | undefined;
 }
 
 /**
@@ -59,7 +59,7 @@ export async function afterScriptRun(
     isStdErrTTY: io.stderr.isTTY === true,
     noColor: !wantsColour(io.stdout, io.env),
   });
-  const reshaped = flags.reshapeSummary?.(data);
+  const reshaped = flags.reshapeSummary?.(data, loaded.mainText?.() ?? "");
   const { mask } = Credentials.of({ files: filesOf(loaded), secrets: {}, setupData: withoutMarks }, loaded.plan);
   const outputs =
     loaded.hasHandleSummary === true ? await handleSummary(loaded, reshaped ?? data, flags, io, mask) : {};

@@ -1,10 +1,10 @@
-// The flags of k6's commands as of k6 2.3, plus the flags that k6 has removed since version 1.2.
+// The flags of k6's commands as of k6 2.4, plus the flags that k6 has removed since version 1.2.
 
 import type { PeerFlag } from "../../../cli/tool-command/flag-table.ts";
-import { type Option, OPTIONS, placeholderOf } from "../plan/option-table.ts";
+import { NO_SPANS, type Option, OPTIONS, placeholderOf } from "../plan/option-table.ts";
 
 /** The k6 release whose flags and script API loadswarm imitates. */
-export const K6_VERSION = "2.3.0";
+export const K6_VERSION = "2.4.0";
 
 const NO_API = "there is no REST API of k6; `loadswarm stop` and `loadswarm scale` control a run on a swarm";
 
@@ -55,7 +55,7 @@ const RUNTIME_FLAGS: readonly PeerFlag[] = [
     name: "new-machine-readable-summary",
     help: "give handleSummary() and the export k6's new format",
   },
-  { name: "traces-output", value: "WHERE", help: "only none, because k6 traces nothing but browsers" },
+  { name: "traces-output", value: "WHERE", help: `only none, because ${NO_SPANS}` },
 ];
 
 const SELECTION_FLAGS: readonly PeerFlag[] = [

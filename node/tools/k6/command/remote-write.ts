@@ -37,8 +37,10 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
   // This sets no option. prometheus.ts reads it for k6's series. loadswarm's own series always get stale markers.
   STALE_MARKERS: () => ({}),
-  // No option is needed: prometheus.ts reads LABELS itself, and the SigV4 signer reads SIGV4_TOKEN.
+  // No option is needed: prometheus.ts reads LABELS itself, and remote-write-config.ts reads the others.
   LABELS: () => ({}),
+  PROXY: () => ({}),
+  TLS_MINIMUM_VERSION: () => ({}),
   SIGV4_TOKEN: () => ({}),
 };
 

@@ -16,7 +16,7 @@ import type { UrlSource } from "../plan/url-sources.ts";
 import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
 import { variablesOfCollectors } from "./collectors.ts";
 import { dashboardOf, isDashboard } from "./dashboard.ts";
-import { CommandLineError } from "./errors.ts";
+import { CommandLineError, GENERIC_EXIT_CODE } from "./errors.ts";
 import { K6_VERSION } from "./flags.ts";
 import { K6Log } from "./log.ts";
 import type { Settings } from "./settings.ts";
@@ -35,7 +35,7 @@ export async function run(source: string, settings: Settings, destination: Desti
     ...secretsDir,
     out: outputs.filter((output) => !isDashboard(output)),
     reshapeSummary: settings.isOn("new-machine-readable-summary")
-      ? (data: K6Summary) => machineReadable(data, source, K6_VERSION)
+      ? (data: K6Summary, text: string) => machineReadable(data, text, K6_VERSION, mode === "compact")
       : undefined,
     "summary-export": hasSummary ? settings.text("summary-export") : null,
     "summary-mode": hasSummary ? (mode === "legacy" ? "full" : mode) : "disabled",
@@ -83,8 +83,9 @@ function noProgress(io: Io): Progress {
   return { update() {}, untilNextMs: () => 0, note: (text) => io.stderr.write(`${printable(text)}\n`), stop() {} };
 }
 
-/** k6 uses the same exit code whether a threshold aborts the test or fails at the end. */
-function exitCodeOf({ state, abort }: Summary, usual: number): number {
+/** k6 has no code of its own for a failed promise, nor for a threshold that aborts the test. */
+function exitCodeOf({ state, abort, setup, teardown }: Summary, usual: number): number {
+  if (usual === EXIT.scriptFailed && (setup?.inPromise || teardown?.inPromise)) return GENERIC_EXIT_CODE;
   return usual === EXIT.abortedByThreshold && state === "aborted" && abort === undefined
     ? EXIT.thresholdsFailed
     : usual;

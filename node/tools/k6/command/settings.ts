@@ -7,6 +7,7 @@ import { truthOf } from "../../../common/truth.ts";
 import type { K6Command } from "../flags.ts";
 import { fromFlags } from "../loader/options/combine.ts";
 import { OptionError } from "../loader/options/values.ts";
+import { NO_SPANS } from "../plan/option-table.ts";
 import { type ConfigFile, readConfigFile } from "./config-file.ts";
 import { CommandLineError } from "./errors.ts";
 
@@ -89,7 +90,7 @@ export class Settings {
     }
     this.oneOf("compatibility-mode", ["extended", "base", "experimental_enhanced"]);
     if ((this.text("traces-output") ?? "none") !== "none")
-      warn(`${this.sourceOf("traces-output")} has no effect: k6 traces nothing but browsers`, this.#io);
+      warn(`${this.sourceOf("traces-output")} has no effect: ${NO_SPANS}`, this.#io);
     const features = this.list("features").flatMap((item) => item.split(",").map((name) => name.trim()));
     const k6 = {
       flags,

@@ -14,6 +14,9 @@ const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
 
 /** The machine-readable summary omits these metrics. `checks` has its own section, and k6 does not have the others. */
 const UNLISTED = ["checks", "http_req_latency", "pacing_error"];
+/** It lists these only if they have a threshold, and so the timings in the compact mode. */
+const NEEDS_THRESHOLD = /^group_duration$|\{/;
+const TIMINGS = /^http_req_(blocked|connecting|tls_handshaking|sending|waiting|receiving)$/;
 
 /** Returns a formatter for trends in the text summary, or undefined if the script's options do not customize it. */
 export function trendCellsOf({
@@ -33,7 +36,15 @@ export function trendCellsOf({
 }
 
 /** Returns the data of `--new-machine-readable-summary`, in version 1.0.0 of k6's schema. */
-export function machineReadable({ metrics, root_group, state }: K6Summary, script: string, version: string): object {
+export function machineReadable(
+  { metrics, root_group, state }: K6Summary,
+  script: string,
+  version: string,
+  isCompact: boolean,
+): object {
+  const isListed = (name: string, { thresholds }: K6Metric): boolean =>
+    !UNLISTED.includes(name) &&
+    (thresholds !== undefined || !(NEEDS_THRESHOLD.test(name) || (isCompact && TIMINGS.test(name))));
   const checks = checksIn(root_group);
   const { passes = 0, fails = 0 } = metrics["checks"]?.values ?? {};
   const total = passes + fails;
@@ -52,7 +63,7 @@ export function machineReadable({ metrics, root_group, state }: K6Summary, scrip
         metrics: total === 0 ? [] : ofChecks,
         results: checks.map((check) => ({ fails: check.fails, name: check.name, passes: check.passes })),
       },
-      metrics: Object.entries(metrics).flatMap(([name, one]) => (UNLISTED.includes(name) ? [] : metricOf(name, one))),
+      metrics: Object.entries(metrics).flatMap(([name, one]) => (isListed(name, one) ? metricOf(name, one) : [])),
     },
     version: "1.0.0",
   };

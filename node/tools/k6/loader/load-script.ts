@@ -1,7 +1,9 @@
 // Turns a k6 script into a plan: compiles it, runs its init code in a sandbox, and translates its options.
 
+import { readFileSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
-import { LoadswarmError } from "../../../common/errors.ts";
+import { type ErrorCode, LoadswarmError } from "../../../common/errors.ts";
+import { orElse } from "../../../common/or-else.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { matching } from "../../../loader/files/project-files.ts";
 import { givenVariables } from "../../../loader/options/checks.ts";
@@ -38,6 +40,8 @@ import { withSharedArrays } from "./shared-arrays.ts";
 
 export interface LoadedScript extends LoadedPlan {
   readonly hasHandleSummary: boolean;
+  /** Returns the source of the script's main file. */
+  mainText(): string;
   readonly distribution: Distribution | null;
   /** The flags that have yet to be applied to the plan's load. */
   readonly loadFlags: LoadFlags;
@@ -68,7 +72,7 @@ const COMPUTED_NAMES =
 
 /**
  * Reports the script's warnings and what its init code logs to the context.
- * @throws LoadswarmError PLAN_INVALID for a refusal, SCRIPT_FAILED for an exception, SCRIPT_ABORTED for an abort
+ * @throws LoadswarmError PLAN_INVALID for a refusal, SCRIPT_FAILED or SCRIPT_REJECTED for an error, SCRIPT_ABORTED for an abort
  */
 export async function loadScript(
   file: string,
@@ -129,6 +133,8 @@ export async function loadScript(
       distribution,
       loadFlags,
       hasHandleSummary: functions.includes("handleSummary"),
+      mainText: () =>
+        Buffer.from(archive?.script ?? loadOptions.text ?? orElse(() => readFileSync(file), "")).toString(),
     };
   });
 }
@@ -184,6 +190,7 @@ export async function initScript(
       return { init, compiled, uses, listed };
     },
   });
+  if (init.rejection !== undefined) throw initFailed(file, init.rejection, "SCRIPT_REJECTED");
   if (init.abortReason !== null)
     throw new LoadswarmError("SCRIPT_ABORTED", `${file} aborted the test: ${init.abortReason}`, "");
   const env = { ...picked(system, init.read), ...listed };
@@ -249,9 +256,9 @@ function nameOf(file: string): string {
   );
 }
 
-function initFailed(file: string, error: string): LoadswarmError {
+function initFailed(file: string, error: string, code: ErrorCode = "SCRIPT_FAILED"): LoadswarmError {
   const [message, ...stack] = error.split("\n").map((line) => line.trimEnd().replace(/^ {4}/, ""));
-  return new LoadswarmError("SCRIPT_FAILED", `the init code of ${file} failed: ${message}`, stack.join("\n"));
+  return new LoadswarmError(code, `the init code of ${file} failed: ${message}`, stack.join("\n"));
 }
 
 function refused(file: string, errors: readonly string[]): LoadswarmError {

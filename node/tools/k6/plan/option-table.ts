@@ -29,6 +29,9 @@ export type OptionType =
   | "boolean" | "integer" | "duration" | "text" | "texts" | "tags" | "hosts" | "stages" | "scenarios" | "thresholds"
   | "trendStats" | "timeUnit" | "dns" | "cidrs" | "hostnames" | "addresses" | "tlsAuth" | "tlsVersion" | "ciphers";
 
+/** Says why --traces-output and the feature `native-tracing` have no effect. */
+export const NO_SPANS = "loadswarm sends no spans for the run, its scenarios, VUs and iterations, or a browser";
+
 const [isInRun, hasNoVariable] = [true, true] as const;
 
 function flag<const F extends string, const M extends Option>(type: OptionType, flag: F, help: string, more?: M) {
@@ -50,6 +53,7 @@ const ROWS = {
   setupTimeout: { type: "duration" },
   noTeardown: flag("boolean", "no-teardown", "do not run teardown()", { isInRun }),
   teardownTimeout: { type: "duration" },
+  handleSummaryTimeout: { type: "duration" },
   rps: flag("integer", "rps", "send at most this many HTTP requests per second in all"),
   dns: flag("dns", "dns", "how names are resolved, such as ttl=1m,select=first,policy=onlyIPv4", { value: "SETTINGS" }),
   maxRedirects: flag("integer", "max-redirects", "follow at most this many redirects", { isInRun }),
@@ -57,10 +61,12 @@ const ROWS = {
   batch: flag("integer", "batch", "http.batch() sends at most this many requests at once", { isInRun }),
   batchPerHost: flag("integer", "batch-per-host", "http.batch() sends at most this many requests to one host at once", { isInRun }),
   httpDebug: flag("text", "http-debug", "log requests and responses, with full also their bodies", { value: "full", bare: "headers" }),
+  httpDebugRedact: flag("boolean", "http-debug-redact", "mask the credentials in the headers that --http-debug logs"),
   insecureSkipTLSVerify: flag("boolean", "insecure-skip-tls-verify", "do not verify certificates", { isInRun }),
   tlsCipherSuites: { type: "ciphers" },
   tlsVersion: { type: "tlsVersion", hasNoVariable },
   tlsAuth: { type: "tlsAuth", hasNoVariable },
+  tlsAIAFetch: { type: "boolean" },
   throw: flag("boolean", "throw", "make failed requests throw exceptions", { short: "w", isInRun }),
   thresholds: { type: "thresholds", hasNoVariable },
   blacklistIPs: flag("cidrs", "blacklist-ip", "let requests to these addresses fail", { value: "CIDR" }),
@@ -78,11 +84,7 @@ const ROWS = {
   noCookiesReset: { type: "boolean" },
   discardResponseBodies: flag("boolean", "discard-response-bodies", "do not keep the bodies of responses", { isInRun }),
   cloud: { noEffect: "it is for Grafana Cloud, except that a script's distribution divides the load by zone", hasNoVariable, written: "if set" },
-  // k6 1.2 does not know the next four options, and ignores them in an archive.
-  httpDebugRedact: flag("boolean", "http-debug-redact", "mask the credentials in the headers that --http-debug logs", { written: "if set" }),
-  tlsAIAFetch: { type: "boolean", written: "if set" },
-  handleSummaryTimeout: { type: "duration", written: "if set" },
-  features: flag("texts", "features", "turn on features that `loadswarm k6 features` lists", { commands: "run", hasNoVariable, written: "if set" }),
+  features: flag("texts", "features", "turn on features that `loadswarm k6 features` lists", { commands: "run", hasNoVariable }),
   localIPs: flag("addresses", "local-ips", "open connections from these addresses, ranges or CIDR blocks in turn", { written: "never" }),
   noThresholds: flag("boolean", "no-thresholds", "ignore the thresholds", { commands: "all", isInRun, written: "never" }),
   noUsageReport: flag("boolean", "no-usage-report", "accepted; loadswarm never reports usage", { commands: "run", isInRun, hasNoVariable, written: "never" }),

@@ -27,6 +27,8 @@ export interface Inspection {
   readonly arraysOfAgents: readonly string[];
   /** The reason that the init code gave to `test.abort()`, or null. The other fields are then incomplete. */
   readonly abortReason: string | null;
+  /** Set if the init code failed because a promise was rejected, or could never settle. */
+  readonly rejection?: string;
   /** Required modules that the bundle lacks. If there are any, this result is incomplete and the caller recompiles. */
   readonly missing: readonly string[];
   /** Set if the init code failed because this file needs Node. The caller recompiles, or reports `error`. */
@@ -69,7 +71,8 @@ export async function inspectScript(
   const isLack =
     outcome.kind === "threw" && lastLack.error !== null && outcome.text === script.describe(lastLack.error);
   const file = isLack ? script.program.fileOf(lastLack.error!) : null;
-  if (outcome.kind === "threw" && missingModules.size === 0 && file === null) throw new Error(outcome.text);
+  const hasFailed = outcome.kind === "threw" && missingModules.size === 0 && file === null;
+  if (hasFailed && !outcome.isOfPromise) throw new Error(outcome.text);
   const exports = outcome.kind === "returned" ? vu.exports : {};
   const metrics = [...script.metrics];
   const inspection = {
@@ -81,6 +84,7 @@ export async function inspectScript(
     arraysOfAgents,
     abortReason: outcome.kind === "returned" ? null : outcome.text,
     missing: [...missingModules],
+    ...(hasFailed && { rejection: outcome.text }),
     ...(outcome.kind === "threw" && file !== null && { lack: { file, error: outcome.text } }),
   };
   const mayDiffer = script.mentions("SharedArray") && script.mentions("__VU") && outcome.kind === "returned";

@@ -52,7 +52,11 @@ const MODULES: Readonly<Record<string, BuiltInModule>> = {
   "k6/experimental/fs": {
     load() {
       const { createFsModule } = require("./experimental/fs.ts") as typeof import("./experimental/fs.ts");
-      return (vu) => createFsModule((path) => vu.script.source.readFile(globals().openablePath(vu, path)));
+      return (vu) =>
+        createFsModule(
+          (path) => vu.script.source.readFile(path),
+          () => vu.isInit,
+        );
     },
   },
   "k6/experimental/redis": { file: "redis.ts" },

@@ -41,6 +41,8 @@ export async function runScriptPhase(
       // A renewal runs beside the load, so it does not make the run longer.
       if (phase !== "renew") series.add(series.intern({ metric: PHASE_TIME, tags: [] }, "counter"), tookMs);
     });
+    if (outcome.kind === "threw" && outcome.isOfPromise)
+      return { outcome: "failed", data: null, error: outcome.text, inPromise: true };
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
     const json = phase === "teardown" ? null : jsonOf(outcome.result, name, script);

@@ -1,4 +1,4 @@
-// Tests the parts of `loadswarm k6` that send no load. The expected codes and figures are those of k6 1.2.3.
+// Tests the parts of `loadswarm k6` that send no load. The expected codes and figures are those of k6.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

@@ -86,7 +86,9 @@ it("runs a script from a URL, and gives its summary the forms that the flags ask
   const { urls, stdout, file } = await run(`k6 run ${flags} --summary-export s.json ${target.url}/remote.js`, "");
   assert.deepEqual(urls, ["/from-url", "/remote.js"]);
   assert.match(stdout, /http_req_duration\.*: count=1 p\(99\.5\)=\d+\.\d\ds$/m);
-  const { version, results } = JSON.parse(file("s.json"));
+  const { version, results, config } = JSON.parse(file("s.json"));
+  assert.match(config.script, /export/);
+  assert.ok(!results.metrics.some(({ name }) => name === "http_req_waiting"));
   const failed = results.metrics.find(({ name }) => name === "http_req_failed");
   assert.deepEqual([version, failed.values], ["1.0.0", { matches: 0, rate: 0, total: 1 }]);
 });

@@ -61,7 +61,7 @@ export function scriptOf(clients: readonly { options: unknown; calls: string[] }
     ({ options, calls }) =>
       `[new redis.Client(${JSON.stringify(options)}), [${calls.map((call) => `\n[${JSON.stringify(call)}, (c) => c.${call}]`)}]]`,
   );
-  return `import redis from "k6/experimental/redis";
+  return `import redis from "k6/x/redis";
     const parts = [${parts}];
     const out = new redis.Client(${JSON.stringify(resultsUrl)});
     const shown = (call, value) => /^smembers/.test(call) ? [...value].sort() : /^hgetall/.test(call) ? Object.entries(value).sort() : value;

@@ -1,28 +1,27 @@
 // Runs generated scripts with real k6 and with loadswarm, and compares what Redis has received and what the scripts got.
+// k6 2.4 has no Redis client of its own, so K6_REDIS names a k6 that was built with xk6-redis.
 // Needs: k6
 
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { after, before, describe, it } from "node:test";
-import { promisify } from "node:util";
 import { scriptFile } from "../../../engine/sandbox/support.ts";
 import { loadswarm, loadswarmWith } from "../../../support/cli.ts";
 import { freePort } from "../../../support/free-port.ts";
 import { seedsOf } from "../../../support/nightly.ts";
+import { digestOf, Recorded, runK6 } from "../../../support/real-k6.ts";
 import { redisMissing } from "../../../support/redis.ts";
 import { LOGIN } from "../../../support/servers/broker-process.ts";
 import { Redis } from "../../../support/servers/redis.ts";
 import { until } from "../../../support/until.ts";
 import { callsOf, scriptOf } from "./redis-script.ts";
 
-const missing =
-  redisMissing ??
-  (spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)");
+const K6_REDIS = process.env.K6_REDIS || null;
+const recorded = new Recorded(import.meta.filename, K6_REDIS);
 
-describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
+describe("k6's Redis client", { skip: !process.env.CI && (redisMissing ?? false) }, () => {
   let store, notes;
   before(async () => ([store, notes] = await Promise.all([Redis.start(), Redis.start()])));
   after(() => Promise.all([store?.stop(), notes?.stop()]));
@@ -46,28 +45,35 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
   }
 
   /** Runs the script with both programs, and returns what they agree on. */
-  async function compared(source) {
+  async function compared(key, source) {
     const file = scriptFile(source);
-    const flags = ["run", "--no-usage-report", "--quiet", `--summary-export=${file}.json`, file];
+    const flags = [`--summary-export=${file}.json`, file];
     const bytes = () =>
       ["data_sent", "data_received"].map(
         (name) => JSON.parse(readFileSync(`${file}.json`, "utf8")).metrics[name].count,
       );
-    const ofK6 = await monitored(() => promisify(execFile)("k6", [...flags, "--address="]));
-    const bytesOfK6 = bytes();
     const ours = await monitored(async () => {
-      const { code, stderr } = await loadswarm("k6", ...flags);
+      const { code, stderr } = await loadswarm("k6", "run", "--quiet", ...flags);
       assert.equal(code, 0, stderr);
     });
-    for (const part of ["commands", "results"]) {
-      for (const [i, line] of ofK6[part].entries()) assert.equal(ours[part][i], line);
-      assert.equal(ours[part].length, ofK6[part].length);
-    }
-    return { ...ours, bytes: bytes(), bytesOfK6 };
+    const ourBytes = bytes();
+    // The errors name ports, which differ from run to run.
+    const digest = (seen) => digestOf(JSON.stringify(seen).replace(/(?<=127\.0\.0\.1:)\d+/g, ""));
+    const withK6 = async () => {
+      const ofK6 = await monitored(() => runK6(flags, {}, K6_REDIS));
+      for (const part of ["commands", "results"]) {
+        for (const [i, line] of ofK6[part].entries()) assert.equal(ours[part][i], line);
+        assert.equal(ours[part].length, ofK6[part].length);
+      }
+      return { digest: digest(ofK6), bytes: bytes() };
+    };
+    const ofK6 = await recorded.valueOf(key, withK6, { isTimed: true });
+    assert.equal(digest(ours), ofK6.digest, "Run this with K6_REDIS to see what differs.");
+    return { ...ours, bytes: ourBytes, bytesOfK6: ofK6.bytes };
   }
 
   for (const seed of seedsOf("1", "2-20"))
-    it(`sends and returns what it does in k6, with seed ${seed}`, async () => {
+    it(`sends and returns what it does in k6, with seed ${seed}`, { skip: recorded.skipOf(seed) }, async () => {
       const socket = { host: "127.0.0.1", port: store.port };
       const forms = [
         urlOf(store),
@@ -76,7 +82,7 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
         { cluster: { nodes: [urlOf(store, "/4")] } },
       ];
       const clients = forms.map((options, i) => ({ options, calls: callsOf(10 * seed + i, 250) }));
-      const { commands, results, bytes, bytesOfK6 } = await compared(scriptOf(clients, urlOf(notes)));
+      const { commands, results, bytes, bytesOfK6 } = await compared(seed, scriptOf(clients, urlOf(notes)));
       assert.ok(commands.length > 500 && results.length > 1000, `${commands.length} and ${results.length}`);
       assert.equal(bytes[0], bytesOfK6[0]);
       // The reply to HELLO has the number of the connection, which may have grown by a digit or two.
@@ -100,16 +106,15 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
       sentinel: { masterName: "shop", socket, password: LOGIN.password, sentinelPassword: LOGIN.password },
       address: { cluster: { nodes: [url.replace("localhost", ip), url] } },
     };
-    const file = scriptFile(`import redis from "k6/experimental/redis";
+    const file = scriptFile(`import redis from "k6/x/redis";
       const all = Object.entries(${JSON.stringify(clients)}).map(([key, options]) => [key, new redis.Client(options)]);
       export default async () => { for (const [key, client] of all) await client.incr(key).catch(console.log); };`);
     const env = { PATH: process.env.PATH, SSL_CERT_FILE: node.certificate };
-    const flags = ["run", "--no-usage-report", "--quiet", file];
     const counts = () => Object.keys(clients).map((key) => node.call("GETDEL", key));
-    await promisify(execFile)("k6", [...flags, "--address="], { env });
     // k6 has a name to check only in a URL, so it cannot verify a sentinel.
-    assert.deepEqual(counts(), ["1", "", ""]);
-    const { stderr } = await loadswarmWith(env, "k6", ...flags);
+    const withK6 = () => runK6([file], { env }, K6_REDIS).then(counts);
+    assert.deepEqual(await recorded.valueOf("names", withK6), ["1", "", ""]);
+    const { stderr } = await loadswarmWith(env, "k6", "run", "--quiet", file);
     assert.deepEqual(counts(), ["1", "1", ""], stderr);
   });
 
@@ -134,7 +139,7 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
         `del("jobs").then(() => Promise.all([c.${wait}, new Promise((done) => setTimeout(done, 300)).then(() => c.rpush("jobs", 2))]))`,
       ],
     ].map(([options, ...calls]) => ({ options, calls }));
-    const { results } = await compared(scriptOf(clients, urlOf(notes)));
+    const { results } = await compared("failures", scriptOf(clients, urlOf(notes)));
     for (const expected of ["i/o timeout", "connection refused", "WRONGPASS", "DB index", "NOAUTH", '[["jobs","2"],1]'])
       assert.ok(results.join().includes(expected), expected);
   });

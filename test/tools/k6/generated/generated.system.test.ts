@@ -4,24 +4,22 @@
 // Needs: k6
 
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { promisify } from "node:util";
 import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
 import { seedsOf } from "../../../support/nightly.ts";
+import { Recorded, runK6 } from "../../../support/real-k6.ts";
 import { until } from "../../../support/until.ts";
-import { violationsOf } from "./properties.ts";
+import { factsOf, violationsOf } from "./properties.ts";
 import { generate } from "./script.ts";
 import { startTarget } from "./target.ts";
 
 const SEEDS = seedsOf("2", "1-60");
-const k6Missing =
-  spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
+const recorded = new Recorded(import.meta.filename);
 
 const folder = temporaryFolder();
 // The scripts make the names of these files and of this variable while they run.
@@ -74,15 +72,19 @@ function receivedFrom(...args: string[]) {
   });
 }
 
-describe("a generated script sends what it sends under k6", { skip: !process.env.CI && k6Missing }, () => {
+describe("a generated script sends what it sends under k6", () => {
   for (const seed of SEEDS) {
-    it(`seed ${seed}`, async (t) => {
-      assert.ok(!k6Missing, String(k6Missing));
+    it(`seed ${seed}`, { skip: recorded.skipOf(seed) }, async (t) => {
       const script = generate(seed);
       const file = written(`seed-${seed}`, script.source);
-      const { flags, received: ofK6 } = target.newRun();
+      const withK6 = async () => {
+        const { flags, received } = target.newRun();
+        await runK6([...flags, file]);
+        assert.deepEqual(violationsOf(script, "k6", received, factsOf(script, received)), []);
+        return factsOf(script, received);
+      };
       const runs = [
-        promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...flags, file]),
+        recorded.valueOf(seed, withK6, { isTimed: true }),
         receivedFrom("run", file, "--workers", "2", ...INCLUDED),
         receivedFrom(
           ...(seed % 2 === 0 ? ["publish"] : ["k6", "run"]),
@@ -94,10 +96,10 @@ describe("a generated script sends what it sends under k6", { skip: !process.env
       ];
       // A seed that fails must not leave its processes to compete with those of the next.
       await Promise.allSettled(runs);
-      const [, alone, shared] = await Promise.all(runs);
-      t.diagnostic(`iterations: ${[ofK6, alone, shared].map(({ iteration }) => iteration.length).join(", ")}`);
-      const violations = Object.entries({ k6: ofK6, "one process": alone, "three agents": shared }).flatMap(
-        ([place, received]) => violationsOf(script, place, received, ofK6).map((property) => `${place}: ${property}`),
+      const [ofK6, alone, shared] = await Promise.all(runs);
+      t.diagnostic(`iterations: ${[alone, shared].map(({ iteration }) => iteration.length).join(", ")}`);
+      const violations = Object.entries({ "one process": alone, "three agents": shared }).flatMap(([place, received]) =>
+        violationsOf(script, place, received, ofK6).map((property) => `${place}: ${property}`),
       );
       assert.ok(violations.length === 0, `${violations.join("\n")}\n${JSON.stringify(script.options)}`);
     });

@@ -4,16 +4,15 @@
 // Needs: k6
 
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, it } from "node:test";
-import { promisify } from "node:util";
 import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
 import { itNightly, seedsOf } from "../../../support/nightly.ts";
+import { Recorded, runK6 } from "../../../support/real-k6.ts";
 import { until } from "../../../support/until.ts";
 import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
 
@@ -23,8 +22,7 @@ const BATCHES = Map.groupBy(
   seedsOf("2,4,30", "1-48"),
   (seed) => `${Math.floor((seed - 1) / 4)} ${hasMovesIn(seed) && seed % 2}`,
 );
-const k6Missing =
-  spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
+const recorded = new Recorded(import.meta.filename);
 
 const folder = temporaryFolder();
 const target = await startSlowTarget();
@@ -48,13 +46,21 @@ after(async () => {
 });
 
 /** k6 runs before our commands, because it drops arrivals while their start takes its CPU time. */
-async function runK6(seed: number, isLong: boolean) {
+async function withK6(seed: number, isLong: boolean) {
   const script = generateLoad(seed, isLong);
   const file = join(folder, `seed-${seed}.js`);
   writeFileSync(file, script.source);
-  const { flags, seen } = target.newRun();
-  await promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...flags, file]);
-  return { seed, script, file, k6: seen };
+  const { iterations, vus, peak } = await figuresOfK6(seed, file);
+  return { seed, script, file, k6: { iterations, vus: new Set(vus), peak } };
+}
+
+function figuresOfK6(key, file: string) {
+  const run = async () => {
+    const { flags, seen } = target.newRun();
+    await runK6([...flags, file]);
+    return { iterations: seen.iterations, vus: [...seen.vus].sort((a, b) => a - b), peak: seen.peak };
+  };
+  return recorded.valueOf(key, run, { isTimed: true });
 }
 
 function start({ seed, script, file, k6 }) {
@@ -69,9 +75,8 @@ function start({ seed, script, file, k6 }) {
 }
 
 async function compare(t, timed, seeds: number[], hasMoves: boolean) {
-  assert.ok(!k6Missing, String(k6Missing));
   for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
-  const ofK6 = await Promise.all(seeds.map((seed) => runK6(seed, hasMoves)));
+  const ofK6 = await Promise.all(seeds.map((seed) => withK6(seed, hasMoves)));
   target.startTogether(2 * seeds.length);
   const runs = ofK6.map(start);
   if (hasMoves) {
@@ -88,7 +93,7 @@ async function compare(t, timed, seeds: number[], hasMoves: boolean) {
     for (const { code, stderr } of ours)
       timed(() => assert.equal(code, 0, `seed ${seed} exits with ${code}\n${stderr}`));
     for (const [i, seen] of [alone, shared].entries()) seen.ledger = JSON.parse(ours[i].stdout).iterations;
-    const figures = `k6: ${figuresOf(k6)}\none process: ${figuresOf(alone)}\nthree agents: ${figuresOf(shared)}`;
+    const figures = `k6: ${k6.iterations} iterations, ${k6.vus.size} VUs, ${k6.peak} at once\none process: ${figuresOf(alone)}\nthree agents: ${figuresOf(shared)}`;
     t.diagnostic(figures);
     const violations = [
       ...loadViolationsOf(script, alone, k6, false).map((property) => `one process: ${property}`),
@@ -102,7 +107,9 @@ async function compare(t, timed, seeds: number[], hasMoves: boolean) {
 for (const seeds of BATCHES.values()) {
   const hasMoves = hasMovesIn(seeds[0]);
   const name = `seeds ${seeds.join(", ")} use VUs as k6 does${hasMoves ? ", through a join and a leave" : ""}`;
-  it(name, { skip: !process.env.CI && k6Missing }, (t) => measure((timed) => compare(t, timed, seeds, hasMoves)));
+  it(name, { skip: seeds.map((seed) => recorded.skipOf(seed)).find(Boolean) }, (t) =>
+    measure((timed) => compare(t, timed, seeds, hasMoves)),
+  );
 }
 
 /** Writes a script with an arrival rate. `holdMs` is an expression, in which `draw` is fixed for each arrival and below 1. */
@@ -137,13 +144,13 @@ for (const [name, holdMs] of Object.entries({ uniform: "840 * draw", exponential
   itNightly(`60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`, async (t) => {
     await untilMembers(agents[0].apiUrl, 3, 60_000);
     const file = arrivalScript(name, { rate: 100, duration: "40s", preAllocatedVUs: 60 }, holdMs);
-    const [k6, shared] = [target.newRun(), target.newRun()];
-    await Promise.all([
-      promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...k6.flags, file]),
+    const shared = target.newRun();
+    const [k6] = await Promise.all([
+      figuresOfK6(name, file),
       loadswarm("publish", file, "--to", agents[0].apiUrl, ...shared.flags),
     ]);
-    t.diagnostic(`k6: ${figuresOf(k6.seen)}\nthree agents: ${figuresOf(shared.seen)}`);
-    assert.ok(k6.seen.iterations - shared.seen.iterations <= 40);
+    t.diagnostic(`k6: ${k6.iterations} iterations\nthree agents: ${figuresOf(shared.seen)}`);
+    assert.ok(k6.iterations - shared.seen.iterations <= 40);
   });
 
 it("an agent warns before the start if a script's VUs will not fit its memory", async () => {

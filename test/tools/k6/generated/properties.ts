@@ -1,6 +1,7 @@
 // Judges what the target received from a generated script, by properties that hold however the iterations were timed.
 
 import { isDeepStrictEqual } from "node:util";
+import { digestOf } from "../../../support/real-k6.ts";
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 const isUnique = (keys: string[]) => new Set(keys).size === keys.length;
@@ -84,22 +85,25 @@ function scenarioProperties({ name, isPatient, options: { executor, vus, iterati
   };
 }
 
-/** These values must be those that k6 sent. A short scenario may have sent nothing. */
+/** Returns what must be the same as under k6. A short scenario may have sent nothing, and then has null. */
+export function factsOf(script, { iteration, setup }) {
+  const constants = script.scenarios.map(({ name }) => iteration.find((one) => one.name === name)?.constants);
+  return { vus: setup[0]?.vus, constants: constants.map((each) => (each ? digestOf(each) : null)) };
+}
+
 function comparisons(script, received, ofK6) {
-  const constantsOf = ({ iteration }, name: string) => iteration.find((one) => one.name === name)?.constants;
-  const pairs = script.scenarios.map(({ name }) => [constantsOf(received, name), constantsOf(ofK6, name)]);
+  const { vus, constants } = factsOf(script, received);
   // k6 lends the VUs of a ramp to other scenarios while the ramp is low. docs/from-k6.md lists this difference.
   const mayNeedMore =
     hasOverlap(script) &&
     script.scenarios.some(
       ({ options }) => options.executor === "ramping-vus" || options.maxVUs > options.preAllocatedVUs,
     );
-  const [vus, vusOfK6] = [received.setup[0]?.vus, ofK6.setup[0]?.vus];
   return {
-    "a scenario has k6's function, executor, env and tags": pairs.every(
-      ([ours, theirs]) => ours === undefined || theirs === undefined || isDeepStrictEqual(ours, theirs),
+    "a scenario has k6's function, executor, env and tags": constants.every(
+      (ours, i) => ours === null || ofK6.constants[i] === null || ours === ofK6.constants[i],
     ),
-    "setup sees k6's number of VUs": mayNeedMore ? vus >= vusOfK6 : vus === vusOfK6,
+    "setup sees k6's number of VUs": mayNeedMore ? vus >= ofK6.vus : vus === ofK6.vus,
   };
 }
 

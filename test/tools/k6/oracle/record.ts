@@ -1,21 +1,23 @@
 // Runs the scripts with real k6, and writes what it did to the golden files.
 //
-//   node test/tools/k6/oracle/record.ts --k6 PROGRAM --jslib FOLDER [PART_OF_A_NAME…]
+//   K6=PROGRAM node test/tools/k6/oracle/record.ts --jslib FOLDER [PART_OF_A_NAME…]
 //
 // FOLDER is `lib` in a checkout of github.com/grafana/jslib.k6.io. k6 runs a copy of the scripts that imports from
-// there, so that recording needs no network. The golden files in the repository come from k6 1.2.3.
+// there, so that recording needs no network. The golden files in the repository come from k6 2.4.0.
 
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { K6, k6Missing } from "../../../support/real-k6.ts";
 import { goldenFile, NAMES, outcomeOf, SCRIPTS, SECRETS, type Tool } from "./outcome.ts";
 
 const { values, positionals: parts } = parseArgs({
-  options: { k6: { type: "string", default: "k6" }, jslib: { type: "string" }, verbose: { type: "boolean" } },
+  options: { jslib: { type: "string" }, verbose: { type: "boolean" } },
   allowPositionals: true,
 });
+if (k6Missing) throw new Error(k6Missing);
 if (values.jslib === undefined) throw new Error("--jslib must name the folder lib of grafana/jslib.k6.io");
 
 const copy = mkdtempSync(join(tmpdir(), "loadswarm-oracle-k6-"));
@@ -31,7 +33,7 @@ const k6: Tool = (name, flags, env) =>
   new Promise((done, failed) => {
     const quiet = ["--no-usage-report", "--quiet", "--no-color", "--log-format=raw", "--address="];
     const args = ["run", ...quiet, "--secret-source=file=secrets.txt", ...flags, name];
-    execFile(values.k6, args, { cwd: copy, env: { PATH: process.env.PATH, ...env } }, (error, stdout, stderr) => {
+    execFile(K6, args, { cwd: copy, env: { PATH: process.env.PATH, ...env } }, (error, stdout, stderr) => {
       const code = error === null ? 0 : error.code;
       if (typeof code === "number") done({ code, output: stdout + stderr });
       else failed(error);

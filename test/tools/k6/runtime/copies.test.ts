@@ -197,7 +197,7 @@ describe("the globals", () => {
         "package.json": { loadswarm: { shared: ["sdk"] } },
       },
     );
-    assert.deepEqual(run.logs, ["[1,1]", "[2,2]", "[1,1]"]);
+    assert.deepEqual(run.logs, ["[ 1, 1 ]", "[ 2, 2 ]", "[ 1, 1 ]"]);
   });
 
   it("give packages Node's timers, which do not prolong an iteration", async () => {

@@ -89,7 +89,7 @@ describe("fetch", () => {
       console.log(await (await fetch(new Request(BASE + "/echo", { method: "PUT", headers: new Headers() }))).text());`);
     assert.deepEqual(run.logs, [
       "multipart/form-data true",
-      '["POST",null,"blob"] ["POST","application/x-www-form-urlencoded;charset=UTF-8","a=%C3%A4"]',
+      '[ "POST", null, "blob" ] [ "POST", "application/x-www-form-urlencoded;charset=UTF-8", "a=%C3%A4" ]',
       '["PUT",null,""]',
     ]);
   });

@@ -1,4 +1,4 @@
-// Tests the one point in which forms differ from those of k6 1.2.3, which the oracle has recorded.
+// Tests a point of forms that the oracle's scripts do not reach.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

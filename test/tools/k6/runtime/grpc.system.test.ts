@@ -1,4 +1,4 @@
-// Tests `k6/net/grpc` against the official gRPC server for Python. k6 1.2.3 logs the same values.
+// Tests `k6/net/grpc` against the official gRPC server for Python. k6 logs the same values.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";

@@ -101,7 +101,7 @@ for (const [what, chain, settings, requests, reason] of [
   ],
   ["if the issuer is an unknown root", serving(issue("other")), {}, 1, /no trusted authority/],
   ["if that root spells its name in two ways", serving(issue("other", { name: "OTHER" })), {}, 1, /no trusted/],
-  ["if the issuer only claims a trusted root", serving(issue("other", { name: "root" })), {}, 1, /code 1300/],
+  ["if the issuer only claims a trusted root", serving(issue("other", { name: "root" })), {}, 1, /code 1000/],
   ["if the issuer's own root is unknown", serving(issue("lower", issue("other"))), {}, 1, /no trusted authority/],
   ["if the response is too large", serving(good, good.pem + " ".repeat(65_536)), {}, 1, /more than 64 KiB/],
   ["if the response is no certificate", serving(good, "<html>"), {}, 1, /no certificate in DER or PEM/],

@@ -206,7 +206,7 @@ test("a script declares a bounded number of metrics, and none of the built-in on
   await assert.rejects(load(`new Trend("two words");`), /Invalid metric name/);
 });
 
-test("a script has the encoders, the writer and the console of k6 2.2", async () => {
+test("a script has the encoders, the writer and the console of k6 2.4", async () => {
   using script = await load(`import { WritableStream, WritableStreamDefaultWriter } from "k6/experimental/streams";
     export default async () => {
       const writer = new WritableStream({ write: (bytes) => console.log(new TextDecoder().decode(bytes)) }).getWriter();
@@ -216,7 +216,7 @@ test("a script has the encoders, the writer and the console of k6 2.2", async ()
       console.log(Object.assign(value, { value }));
     };`);
   await script.iterate(0);
-  const shown = '{"a":[{"f":"[object Function]"},{"f":"[object Function]"}],"isWriter":true,"value":"[Circular]"}';
+  const shown = "{ a: [ { f: [object Function] }, { f: [object Function] } ], isWriter: true, value: [Circular] }";
   assert.deepEqual(script.logs, ["grüße", shown]);
 });
 
@@ -229,7 +229,7 @@ test("the log shows the bytes of buffers, and warns once of arguments that a GET
   };`);
   await script.iterate(0);
   assert.deepEqual(script.logs, [
-    'ArrayBuffer { [Uint8Contents]: <ab 05>, byteLength: 2 } Int16Array(2) [ -1, 2 ] {"in":"Uint8Array(0) []"}',
+    "ArrayBuffer { [Uint8Contents]: <ab 05>, byteLength: 2 } Int16Array(2) [ -1, 2 ] { in: Uint8Array(0) [] }",
     "http.get takes only a URL and params, and ignores the rest of its 3 arguments.",
     "http.head takes only a URL and params, and ignores the rest of its 3 arguments.",
   ]);

@@ -79,7 +79,7 @@ test("the duration leaves out the handshake, and the latency does not", async (t
   }).listen(0, "127.0.0.1");
   await Promise.all([once(server, "listening"), once(slow, "listening")]);
   t.after(() => [server, slow].map((each) => each.close()));
-  const source = `export default () => console.log(http.get("https://127.0.0.1:${slow.address().port}").timings);`;
+  const source = `export default () => console.log(JSON.stringify(http.get("https://127.0.0.1:${slow.address().port}").timings));`;
   using script = await load(source, {
     planned: { tls: { insecure: true }, thresholds: [{ metric: "http_req_blocked", tags: { method: "GET" } }] },
   });

@@ -4,7 +4,7 @@
 import { pathText } from "../../../../plan/syntax/diagnostics.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import type { K6Command } from "../../flags.ts";
-import { type Option, OPTIONS } from "../../plan/option-table.ts";
+import { NO_SPANS, type Option, OPTIONS } from "../../plan/option-table.ts";
 import { withoutBrowserThresholds } from "./browser.ts";
 import { FROM_ITEMS, READERS } from "./readers.ts";
 import { Selection } from "./selection.ts";
@@ -25,7 +25,7 @@ export type Warn = (warning: string) => void;
 /** Returns false to drop an option. `source` says where the option was set, for use in warnings. */
 type Filter = (name: string, source: string) => boolean;
 
-/** These are the experimental features of k6 2.3. */
+/** These are the experimental features of k6 2.4, except for native tracing. */
 export const FEATURES: Readonly<Record<string, string>> = {
   "native-histograms": "write trends to Prometheus as native histograms",
   "merge-run-tags": "merge the tags of the configuration file, the script, K6_TAGS and --tag by name",
@@ -68,6 +68,8 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   if (features.length > 0) options.features = features;
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
+  for (const name of features)
+    options.tags = { ...(options.tags as object), [`k6_feature_${name.replaceAll("-", "_")}`]: "true" };
   if (k6 === undefined) return options;
   // Agents send more log lines if the log goes to a file, so tell them that it does. They do not need the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
@@ -88,7 +90,8 @@ function overridden(lower: Entries, upper: Entries, warn: Warn): Entries {
 function knownFeatures(names: readonly string[], warn: Warn): string[] {
   return names.filter((name) => {
     if (Object.hasOwn(FEATURES, name)) return true;
-    warn(`the feature ${name} has no effect: k6 2.3 has no such feature${didYouMean(name, Object.keys(FEATURES))}`);
+    const unknown = `k6 2.4 has no such feature${didYouMean(name, Object.keys(FEATURES))}`;
+    warn(`the feature ${name} has no effect: ${name === "native-tracing" ? NO_SPANS : unknown}`);
     return false;
   });
 }

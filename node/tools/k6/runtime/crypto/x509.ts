@@ -26,9 +26,9 @@ function read(pem: unknown): X509Certificate {
   }
 }
 
-/** Splits a distinguished name. Node writes one `KEY=value` per line and escapes special characters with `\`. */
+/** Splits a distinguished name. Node parts its `KEY=value` by a line break or ` + `, and escapes with `\`. */
 function partsOf(name = ""): { key: string; value: string }[] {
-  return [...name.matchAll(/^([^=\n]+)=(.*)$/gm)].map(([, key, value]) => ({
+  return [...name.matchAll(/(?:^| \+ )([^=\n]+)=((?:\\.|(?! \+ ).)*)/gm)].map(([, key, value]) => ({
     key: key!,
     value: value!.replace(/\\(.)/g, "$1"),
   }));
@@ -82,9 +82,12 @@ function publicKey({ publicKey: key }: X509Certificate) {
   const algorithm = KEY_ALGORITHMS[key.asymmetricKeyType ?? ""];
   if (algorithm === undefined) throw new Error("unsupported public key algorithm");
   if (algorithm === "DSA") return { algorithm, key: {} };
-  const { n, e, x, y } = key.export({ format: "jwk" });
+  const { n, e, x, y, crv } = key.export({ format: "jwk" });
   const integer = (text = "") => BigInt(`0x${Buffer.from(text, "base64url").toString("hex")}`);
-  const numbers = algorithm === "RSA" ? { n: integer(n), e: Number(integer(e)) } : { x: integer(x), y: integer(y) };
+  const numbers =
+    algorithm === "RSA"
+      ? { n: integer(n), e: Number(integer(e)) }
+      : { curve: { name: crv }, x: integer(x), y: integer(y) };
   return { algorithm, key: numbers };
 }
 

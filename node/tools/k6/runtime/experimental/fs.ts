@@ -45,7 +45,22 @@ export class File {
   }
 }
 
-/** `read` returns the bytes of a file of the run, and throws outside the init code. */
-export function createFsModule(read: (path: string) => Uint8Array) {
-  return { open: async (path: string) => new File(String(path), read(String(path))), SeekMode: { ...SeekMode } };
+/** `read` returns the bytes of a file of the run. */
+export function createFsModule(read: (path: string) => Uint8Array, isInit: () => boolean) {
+  const open = async (given: unknown): Promise<File> => {
+    const path = String(given ?? "");
+    if (!isInit()) throw named("ForbiddenError", new Error("A file can be opened only in the init code."));
+    if (path === "") throw new TypeError("open() takes the path of a file");
+    try {
+      return new File(path, read(path));
+    } catch (error) {
+      throw named("NotFoundError", error as Error);
+    }
+  };
+  return { open, SeekMode: { ...SeekMode } };
+}
+
+/** Scripts tell the errors of this module apart by their names. */
+function named(name: string, error: Error): Error {
+  return Object.assign(error, { name });
 }

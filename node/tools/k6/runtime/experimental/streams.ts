@@ -34,6 +34,7 @@ export function createStreamsModule(loop: StreamLoop) {
     },
     WritableStream: class WritableStream extends web.WritableStream<unknown> {
       constructor(sink?: Record<string, unknown>, strategy?: web.QueuingStrategy) {
+        if (sink?.["type"] !== undefined) throw new RangeError("The sink of a WritableStream cannot have a type.");
         super(adapted(sink), strategy);
       }
     },

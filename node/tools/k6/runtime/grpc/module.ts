@@ -1,7 +1,6 @@
 // The module `k6/net/grpc`: Client, Stream and the constants.
 
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import { GRPC_CODES } from "../../../../plan/schema/grpc-codes.ts";
 import { suspend } from "../contract.ts";
 import { startInStage } from "../vu/stages.ts";
 import type { Vu } from "../vu/vu.ts";
@@ -12,24 +11,20 @@ import { destinationOf } from "./destination.ts";
 import { Invocation } from "./invocation.ts";
 import { callParamsOf, connectParamsOf } from "./params.ts";
 import type { Response } from "./response.ts";
+import { HEALTH_STATUSES, STATUSES } from "./statuses.ts";
 import { ScriptStream } from "./stream.ts";
 
 const HEALTH_CHECK = "/grpc.health.v1.Health/Check";
 
-/** The status names are spelt as in Go's gRPC library. k6 keeps the misspelt "Unkown" from an earlier version. */
+/** k6 keeps the misspelt "Unkown" from an earlier version. */
 const CONSTANTS = {
-  ...Object.fromEntries(GRPC_CODES.map(([name], code) => [`Status${goNameOf(name)}`, code])),
-  HealthCheckUnknown: 0,
-  HealthCheckServing: 1,
-  HealthCheckNotServing: 2,
-  HealthCheckServiceUnknown: 3,
-  HealthCheckServiceUnkown: 3,
+  ...Object.fromEntries(STATUSES.map((status) => [`Status${status}`, status])),
+  HealthCheckUnknown: HEALTH_STATUSES[0],
+  HealthCheckServing: HEALTH_STATUSES[1],
+  HealthCheckNotServing: HEALTH_STATUSES[2],
+  HealthCheckServiceUnknown: HEALTH_STATUSES[3],
+  HealthCheckServiceUnkown: HEALTH_STATUSES[3],
 };
-
-function goNameOf(code: string): string {
-  if (code === "OK" || code === "CANCELLED") return code === "OK" ? code : "Canceled";
-  return code.toLowerCase().replace(/(?:^|_)(\w)/g, (_, letter: string) => letter.toUpperCase());
-}
 
 /** Holds what a script's client has loaded and what it is connected to. */
 class ClientState {
@@ -98,7 +93,8 @@ class ClientState {
     const error = new Error();
     invocation.start();
     const checked = invocation.response.then(({ error: failure, message }) => {
-      if (failure === null) return message;
+      const { status } = message as { status: number };
+      if (failure === null) return { status: HEALTH_STATUSES[status] ?? status };
       throw Object.assign(error, { message: `the health check failed with code ${failure.code}: ${failure.message}` });
     });
     return suspend(checked);

@@ -50,6 +50,11 @@ export function connectParamsOf(given: unknown): ConnectParams {
       throw new TypeError(`invalid ${name} value: '${String(value)}', it needs to be a ${typeof fallback}`);
     return value as T;
   };
+  for (const [name, value] of Object.entries(typed("tls", {}))) {
+    const texts = name === "cacerts" ? [value].flat() : ["cert", "key", "password"].includes(name) ? [value] : [];
+    if (texts.some((text) => typeof text !== "string"))
+      throw new TypeError(`invalid tls ${name} value: it needs to be a string`);
+  }
   return {
     plaintext: typed("plaintext", false),
     reflect: typed("reflect", false),

@@ -7,6 +7,7 @@ import type { GrpcExchange } from "../../../../protocols/grpc/exchange.ts";
 import { framed } from "../../../../protocols/grpc/framing.ts";
 import { Checkable } from "../checkable.ts";
 import { codeOf } from "./operation.ts";
+import { type Status, statusOf } from "./statuses.ts";
 
 export interface GrpcError {
   readonly code: number;
@@ -53,7 +54,7 @@ function detailsOf(exchange: Exchange, status: () => MessageType): unknown[] {
 
 /** The result of a unary call. `headers` and `trailers` are built on first use, because few scripts read them. */
 export class Response extends Checkable {
-  readonly status: number;
+  readonly status: Status;
   readonly message: unknown;
   readonly error: GrpcError | null;
   readonly #http: Fields;
@@ -68,9 +69,10 @@ export class Response extends Checkable {
   ) {
     super(...call);
     const [, , exchange] = call;
-    this.status = codeOf(exchange);
-    this.message = this.status === 0 ? message : (type?.decodeValue(NO_BYTES) ?? null);
-    this.error = this.status === 0 ? null : errorOf(exchange, status);
+    const code = codeOf(exchange);
+    this.status = statusOf(code);
+    this.message = code === 0 ? message : (type?.decodeValue(NO_BYTES) ?? null);
+    this.error = code === 0 ? null : errorOf(exchange, status);
     this.#http = (exchange as GrpcExchange).http ?? exchange;
   }
 

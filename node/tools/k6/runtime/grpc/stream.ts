@@ -17,6 +17,7 @@ import { OVER_SEND_LIMIT } from "./invocation.ts";
 import { codeOf } from "./operation.ts";
 import type { CallParams } from "./params.ts";
 import { bytesOf, errorOf, type GrpcError, textOf } from "./response.ts";
+import { statusOf } from "./statuses.ts";
 
 type Listener = (value: unknown, metadata: { readonly ts: number }) => unknown;
 
@@ -156,7 +157,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     loop.later(() => {
       if (error !== null && this.#listeners.get("error")!.length === 0)
         this.#warn(`no handlers for error registered, but an error happened: ${error.message}`);
-      if (error !== null) this.#emit("error", error);
+      if (error !== null) this.#emit("error", { ...error, code: statusOf(error.code) });
       this.#emit("end", {});
       if (!this.isStale) loop.release();
     });

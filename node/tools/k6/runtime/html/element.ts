@@ -112,7 +112,16 @@ export class Element {
     const value = this.getAttribute(name);
     if (value === undefined || !isTag(this.#node)) return undefined;
     const prefix = this.#node["x-attribsPrefix"]?.[name] ?? "";
-    return { name, value, ownerElement: this, localName: () => name, prefix: () => prefix, namespaceURI: () => XHTML };
+    const attribute = {
+      owner_element: this,
+      name,
+      value,
+      localName: () => name,
+      prefix: () => prefix,
+      namespaceURI: () => XHTML,
+    };
+    // k6 has this field only under its name in Go's JSON.
+    return Object.defineProperty(attribute, "ownerElement", { value: this });
   }
 
   getElementsByClassName(name: string): Element[] {

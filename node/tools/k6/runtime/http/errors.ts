@@ -48,7 +48,10 @@ const BY_CODE: readonly (readonly [RegExp, Failure])[] = [
   ],
 ];
 
-const BY_KIND: Readonly<Record<string, number>> = { refused: 1213, generator: 1213, dns: 1100, tls: 1300 };
+/** k6 has this code for an alert of the server, and no code for other TLS errors, such as an expired certificate. */
+const TLS_ALERT = 1010;
+
+const BY_KIND: Readonly<Record<string, number>> = { refused: 1213, generator: 1213, dns: 1100 };
 
 export function failureOf(exchange: Exchange): Failure {
   const { error, errorCode = "", resetCode } = exchange;
@@ -59,6 +62,7 @@ export function failureOf(exchange: Exchange): Failure {
   if (resetCode !== undefined)
     return { code: HTTP2_STREAM + (resetCode > LAST_HTTP2_CODE ? 0 : resetCode + 1), message };
   if (errorCode === "OVER_BUDGET") return { code: GENERIC, message };
+  if (error === "tls" && errorCode.includes("_ALERT_")) return { code: TLS_ALERT, message };
   return { code: BY_KIND[error!] ?? GENERIC, message };
 }
 

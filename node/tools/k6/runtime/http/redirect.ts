@@ -8,6 +8,8 @@ import { resolveUrl } from "./url.ts";
 
 /** After a redirect, these headers are sent only to the original host and its subdomains. */
 const SENSITIVE = ["Authorization", "Www-Authenticate", "Cookie2", "Proxy-Authorization", "Proxy-Authenticate"];
+/** These headers describe the body, and so go when a redirect drops it. */
+const OF_THE_BODY = ["Content-Encoding", "Content-Language", "Content-Location", "Content-Type"];
 
 export interface Redirect {
   readonly hop: Hop;
@@ -32,7 +34,7 @@ export function redirectOf(first: ScriptRequest, last: Redirect, status: number,
   const isTrusted = host === firstHost || host.endsWith(`.${firstHost}`);
   const isAbsolute = /^[a-z][a-z\d+.-]*:/i.test(location);
   const dropped = ["Cookie", "Referer", ...(isTrusted ? [] : SENSITIVE), ...(isAbsolute ? ["Host"] : [])];
-  const headers = withoutHeaders(last.headers, dropped);
+  const headers = withoutHeaders(last.headers, keepsBody ? dropped : [...dropped, ...OF_THE_BODY]);
   const leavesTls = from.url.origin.startsWith("https:") && !target.url.origin.startsWith("https:");
   const referer = headerOf(first.headers, "Referer") || (leavesTls ? undefined : from.url.bare);
   if (referer !== undefined) setHeader(headers, "Referer", referer);

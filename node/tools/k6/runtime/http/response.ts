@@ -16,6 +16,7 @@ import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
 import { select } from "./gjson.ts";
 import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
 import { JsonBody, readOf } from "./json-body.ts";
+import { jsonErrorOf } from "./json-error.ts";
 import { ocspOf } from "./ocsp.ts";
 import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest, Sender } from "./request.ts";
@@ -63,7 +64,7 @@ class RequestView extends LazyFields {
     const { request, firstCookie } = this.#transfer;
     const all = firstCookie === null ? request.headers : setHeader([...request.headers], "Cookie", firstCookie);
     return (this.#headers ??= Object.fromEntries(
-      all.flatMap((name, i) => (i % 2 === 0 ? [[name, [all[i + 1]]]] : [])),
+      all.flatMap((name, i) => (i % 2 === 0 && name !== "Content-Length" ? [[name, [all[i + 1]]]] : [])),
     ));
   }
 
@@ -407,13 +408,4 @@ function copyOf(value: unknown): unknown {
   const copy: Record<string, unknown> = { ...value };
   for (const key in copy) if (typeof copy[key] === "object" && Object.hasOwn(copy, key)) copy[key] = copyOf(copy[key]);
   return copy;
-}
-
-/** Builds k6's JSON error. The body excerpt in V8's message is removed, because errors are grouped by message. */
-function jsonErrorOf(text: string, message: string): Error {
-  const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
-  const lines = text.slice(0, position + 1).split("\n");
-  const flaw = message.replace(/(?:, (?:\.\.\.)?"| (?:in JSON )?at position).*$/s, "");
-  const place = `line ${lines.length}, character ${lines.at(-1)!.length}`;
-  return new Error(`cannot parse json due to an error at ${place} , error: ${flaw}`);
 }

@@ -127,8 +127,13 @@ export class Transfer implements Caller, Staged {
     const stored = (request.jar ?? request.sender.vu.cookies)?.headerFor(hop.target.site) ?? null;
     let cookie = cookieHeaderOf(request.cookies, stored);
     let authorization = this.#authorization;
-    // As in k6, the credentials of a URL are also sent as basic authentication before a digest challenge.
-    if (credentials !== null && request.auth !== "ntlm" && !headerOf(this.headers, "Authorization"))
+    // With a scheme that waits for a challenge, the password itself must never travel.
+    if (
+      credentials !== null &&
+      request.auth !== "ntlm" &&
+      request.auth !== "digest" &&
+      !headerOf(this.headers, "Authorization")
+    )
       authorization ??= basicOf(credentials);
     if (cookie === null && authorization === null) return this.headers;
     const headers = this.headers.slice();

@@ -132,7 +132,7 @@ function optionsOf(script: Script): object {
   return frozenOptions.getOrInsertComputed(script, () => {
     const options = asK6Writes(derivedOptions(script.source.options));
     for (const shortcut of ["vus", "iterations", "duration", "stages"]) delete options[shortcut];
-    return deepFrozen(structuredClone(options));
+    return deepFrozen(structuredClone({ ...options, consoleOutput: null, localIPs: null }));
   });
 }
 

@@ -1,10 +1,9 @@
 // Builds the globals that k6 adds to JavaScript. A VU gets only those that its script can reach, which saves memory.
 
 import { createRequire } from "node:module";
-import { types } from "node:util";
-import { MAX_LOG_LINE_LENGTH } from "../../../../budget/limits.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Vu } from "../vu/vu.ts";
+import { loggedTextOf } from "./logged-text.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -32,7 +31,7 @@ export function webCryptoOf(vu: Vu): object {
 }
 
 /** Returns `path` after checking it. Throws if it is empty, or if the VU is no longer in the init stage. */
-export function openablePath(vu: Vu, path: unknown): string {
+function openablePath(vu: Vu, path: unknown): string {
   if (!vu.isInit) throw new Error('the "open" function is only available in the init stage (i.e. the global scope)');
   if (typeof path !== "string" || path === "") throw new TypeError("open() can't be used with an empty filename");
   return path;
@@ -47,47 +46,7 @@ function consoleOf(vu: Vu): object {
   const logger =
     (level: Parameters<Vu["log"]>[0]) =>
     (...values: unknown[]): void =>
-      vu.log(level, values.map(textOf).join(" "));
+      vu.log(level, values.map(loggedTextOf).join(" "));
   const info = logger("info");
   return { log: info, info, debug: logger("debug"), warn: logger("warn"), error: logger("error") };
-}
-
-/** Shows a value as k6 does: objects as JSON, and everything else as its string. */
-function textOf(value: unknown): string {
-  if (typeof value === "function") return "[object Function]";
-  if (typeof value !== "object" || value instanceof Error) return String(value);
-  try {
-    return binaryTextOf(value) ?? JSON.stringify(value, markingReplacer()) ?? String(value);
-  } catch {
-    // The object has a BigInt, or a getter that throws.
-    return Object.prototype.toString.call(value);
-  }
-}
-
-/** Shows the contents of a buffer or a typed array as k6 does. Returns null for other values. */
-function binaryTextOf(value: unknown): string | null {
-  if (types.isArrayBuffer(value)) {
-    const bytes = Buffer.from(value)
-      .toString("hex", 0, MAX_LOG_LINE_LENGTH)
-      .replace(/..(?!$)/g, "$& ");
-    return `ArrayBuffer { [Uint8Contents]: <${bytes}>, byteLength: ${value.byteLength} }`;
-  }
-  if (!types.isTypedArray(value)) return null;
-  const items = value.length === 0 ? "[]" : `[ ${value.subarray(0, MAX_LOG_LINE_LENGTH).join(", ")} ]`;
-  return `${value[Symbol.toStringTag]}(${value.length}) ${items}`;
-}
-
-/** Returns a JSON replacer that prints functions, bytes and circular references as k6 does. */
-function markingReplacer(): (this: unknown, key: string, value: unknown) => unknown {
-  const outer: unknown[] = [];
-  return function (_, value) {
-    if (typeof value === "function") return "[object Function]";
-    if (typeof value !== "object" || value === null) return value;
-    const binary = binaryTextOf(value);
-    if (binary !== null) return binary;
-    outer.length = outer.lastIndexOf(this) + 1;
-    if (outer.includes(value)) return "[Circular]";
-    outer.push(value);
-    return value;
-  };
 }

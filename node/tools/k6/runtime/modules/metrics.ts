@@ -16,7 +16,8 @@ export function metricsModule(vu: Vu): object {
       if (!vu.isInit) throw new Error("metrics must be declared in the init context");
       const text = String(name);
       declare(vu.script, text, type, Boolean(isTime));
-      return { name: text, add: (value: unknown, tags?: unknown) => add(vu, text, type, value, tags) };
+      const metric = { name: text, add: (value: unknown, tags?: unknown) => add(vu, text, type, value, tags) };
+      return Object.defineProperty(metric, "name", { writable: false });
     };
   return {
     Counter: constructorOf("counter"),
@@ -31,6 +32,9 @@ function declare({ metrics }: Script, name: string, type: CustomMetricType, isTi
   const known = metrics.get(name)?.type ?? builtIn;
   if (known !== undefined && known !== type)
     throw new Error(`metric '${name}' already exists but with type ${known}, instead of ${type}`);
+  const wasTime = metrics.get(name)?.isTime;
+  if (wasTime === !isTime)
+    throw new Error(`metric '${name}' already exists, and its values are ${wasTime ? "times" : "not times"}`);
   if (metrics.has(name) || isTraffic(name)) return;
   if (!METRIC_NAME.test(name)) {
     throw new Error(

@@ -20,12 +20,19 @@ export function secretsModule(vu: Vu): object {
   const lookUp = async (name: string, source?: string): Promise<string> => {
     const service = serviceOf(vu.script, source);
     if (service !== undefined) return service.get(name);
-    const files = [fileNameOfSecret(name, source), name, fileNameOfSecret(name)];
+    // A named source never falls back to the default one, whose secrets are meant for another system.
+    const isNamed = source !== undefined && source !== "default";
+    const files = isNamed ? [fileNameOfSecret(name, source)] : [name, fileNameOfSecret(name)];
     const file = files.find((each) => Object.hasOwn(resources.secrets, each));
     if (file !== undefined) return resources.secrets[file]!;
     // Secrets exist only on agents. So when the loader runs the init code to inspect the script, a secret is "".
     vu.script.hasReadAgentValue = true;
     if (isInspected) return "";
+    if (isNamed)
+      throw new Error(
+        `The secret source "${source}" does not exist, or has no secret "${name}". Give a --secret-source with that ` +
+          `name, or put the file ${files[0]} into each agent's --secrets-dir.`,
+      );
     throw new Error(`The secret "${name}" does not exist. Put a file with that name into each agent's --secrets-dir.`);
   };
   const getterOf = (source?: string) => (name: unknown) => vu.loop.track(lookUp(String(name), source));

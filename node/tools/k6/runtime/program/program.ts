@@ -5,7 +5,7 @@ import { withoutColours } from "../../../../common/printable.ts";
 import { headlineOf, packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { awaitingStackOf, bundleStackOf, locateFramesWith } from "../../../../engine/javascript/stacks.ts";
-import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
+import { andThen, ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
 import { restoreOriginals } from "./replacements.ts";
 import { lastThrown, Support } from "./support.ts";
@@ -42,10 +42,13 @@ export class Instance {
     return this.#support.exports;
   }
 
-  /** Runs the init code. It returns a promise only if that code awaits or blocks. */
-  init(): Promise<void> | undefined {
+  /**
+   * Runs the init code. `onReturned` gets the promise of a module that awaits at its top level. Without it, this returns
+   * a promise if the code awaits or blocks.
+   */
+  init(onReturned = (result: unknown): unknown => result): Promise<void> | undefined {
     restoreOriginals();
-    const result = this.call(this.#factory, this.#support, suspension);
+    const result = this.call(() => andThen(this.#factory(this.#support, suspension), onReturned));
     return result instanceof Promise ? result.then(() => {}) : undefined;
   }
 

@@ -14,8 +14,11 @@ import { MAX_DELAY_MS, MAX_WAITING_HANDLERS } from "./limits.ts";
 export interface LoopOwner extends Owner {
   /** Called when the function and all its callbacks have finished. `result` is the function's awaited return value. */
   onDrained(result: unknown): void;
-  /** Called on an uncaught exception, after the script's pending timers and operations have been cancelled. */
-  onThrown(error: unknown): void;
+  /**
+   * Called on an uncaught error, after the script's pending timers and operations have been cancelled. `isOfPromise`
+   * means that a promise was rejected, or can never settle.
+   */
+  onThrown(error: unknown, isOfPromise?: boolean): void;
   /** Called on an unhandled rejection that cannot be attributed to the function that is currently running. */
   onStrayRejection(error: unknown): void;
   /** Called when a handler's call is dropped, because too many are waiting. */
@@ -54,6 +57,11 @@ export class Delay implements Sleeper {
 /** The loop that ran most recently. An unhandled rejection is attributed to it, as Node reports those immediately. */
 let latest: EventLoop | null = null;
 
+/** These rejected promises got a handler after Node had reported them. */
+const handledLate = new WeakSet<Promise<unknown>>();
+
+const NEVER_SETTLES = "The code did not finish, because it awaits a promise that nothing can settle.";
+
 export class EventLoop {
   readonly #instance: Instance;
   readonly #owner: LoopOwner;
@@ -75,11 +83,16 @@ export class EventLoop {
   #waiting: (() => void)[] | null = null;
   #hasReturned = false;
   #afterReturn: Set<() => void> | null = null;
+  /** The reasons of the promises that were rejected without a handler, which the running code may still add. */
+  #rejections: Map<Promise<unknown>, unknown> | null = null;
 
   constructor(instance: Instance, owner: LoopOwner) {
     this.#instance = instance;
     this.#owner = owner;
-    if (latest === null) process.on("unhandledRejection", EventLoop.#onUnhandled);
+    if (latest === null) {
+      process.on("unhandledRejection", EventLoop.#onUnhandled);
+      process.on("rejectionHandled", (promise) => handledLate.add(promise));
+    }
     this.markActive();
   }
 
@@ -92,18 +105,21 @@ export class EventLoop {
     return !this.#isRunning && this.#owner.connections !== null;
   }
 
-  /** Calls a function of the script. The owner is notified when it ends, possibly before this method returns. */
-  run(fn: (argument: unknown) => unknown, argument: unknown): void {
-    this.#begin();
+  /**
+   * Calls a function of the script. The owner is notified when it ends, possibly before this method returns. Node reports
+   * an unhandled rejection only after that, so `awaitsRejections` delays the end until then.
+   */
+  run(fn: (argument: unknown) => unknown, argument: unknown, awaitsRejections: boolean): void {
+    this.#begin(awaitsRejections);
     if (this.#waiting !== null) this.#deliverWaiting();
     this.call(() => andThen(fn(argument), this.#onReturned));
   }
 
-  runInit(): void {
-    this.#begin();
+  runInit(awaitsRejections: boolean): void {
+    this.#begin(awaitsRejections);
     this.#isLoading = true;
     beginLoading();
-    this.#enter(() => this.#instance.init());
+    this.#enter(() => this.#instance.init(this.#onReturned));
   }
 
   /** Runs script code as soon as the VU is not inside a blocking call. */
@@ -176,6 +192,7 @@ export class EventLoop {
     this.#sleep = null;
     for (const delay of this.#delays ?? []) delay.cancel();
     this.#delays = null;
+    for (const promise of this.#rejections?.keys() ?? []) this.#reportRejection(promise, false);
   }
 
   /** Call this just before the VU's script continues, so that an unhandled rejection is attributed to this VU. */
@@ -282,11 +299,11 @@ export class EventLoop {
     });
   }
 
-  #begin(): void {
+  #begin(hasPromises: boolean): void {
     this.#instance.reset();
     this.#isRunning = true;
     this.#holds = 0;
-    this.#hasPromises = false;
+    this.#hasPromises = hasPromises;
     this.#hasReturned = false;
   }
 
@@ -327,7 +344,8 @@ export class EventLoop {
     this.#hasPromises = true;
     (this.#owner.connections === null ? result : this.track(result)).then(
       (value) => void (epoch === this.#epoch && this.#keep(value)),
-      (error) => this.#fail(epoch, error),
+      // An exception at the top level of a module counts as thrown, also after an `await`.
+      (error) => this.#fail(epoch, error, !this.#isLoading),
     );
   };
 
@@ -344,26 +362,46 @@ export class EventLoop {
     if (this.#holds > 0) return;
     const busy = this.#instance.idle();
     if (busy !== undefined) return void this.track(busy);
-    const result = this.#result;
+    if (!this.#hasReturned) return this.#fail(this.#epoch, new Error(NEVER_SETTLES), true);
+    const result = this.#isLoading ? undefined : this.#result;
     this.#stop();
     this.#owner.onDrained(result);
   }
 
-  #fail(epoch: number, error: unknown): void {
+  #fail(epoch: number, error: unknown, isOfPromise = false): void {
     if (epoch !== this.#epoch) return;
     this.cancel();
-    this.#owner.onThrown(error);
+    this.#owner.onThrown(error, isOfPromise);
   }
 
-  static #onUnhandled(error: unknown): void {
+  static #onUnhandled(error: unknown, promise: Promise<unknown>): void {
     const owner = owners.getStore();
-    if (owner === undefined) latest!.#onRejection(error);
+    if (owner === undefined) latest!.#onRejection(error, promise);
     else if (!(error instanceof Halt)) owner.onUncaught(error);
   }
 
-  #onRejection(error: unknown): void {
+  /** As in k6, code that is inside a blocking call may still handle the rejection before it returns or awaits. */
+  #onRejection(error: unknown, promise: Promise<unknown>): void {
     if (error instanceof Halt) return;
-    if (this.#isRunning && this.#hasPromises) this.#fail(this.#epoch, error);
+    if (!this.#isRunning) return this.#owner.onStrayRejection(error);
+    // Without promises of its own, this run has most likely begun just after the one that rejected.
+    const isOwn = this.#hasPromises;
+    (this.#rejections ??= new Map()).set(promise, error);
+    this.#holds++;
+    this.call(() =>
+      this.later(() => {
+        const epoch = this.#epoch;
+        this.#reportRejection(promise, isOwn);
+        if (epoch === this.#epoch) this.release();
+      }),
+    );
+  }
+
+  #reportRejection(promise: Promise<unknown>, failsRun: boolean): void {
+    const error = this.#rejections!.get(promise);
+    this.#rejections!.delete(promise);
+    if (handledLate.has(promise)) return;
+    if (failsRun) this.#fail(this.#epoch, error, true);
     else this.#owner.onStrayRejection(error);
   }
 }

@@ -6,10 +6,11 @@ import { withChosenCertificate } from "./client-certificates.ts";
 import { withFetchedIssuers } from "./issuers.ts";
 import type { Scope } from "./scope.ts";
 
-/** TLS session resumption is disabled, because k6 performs a full handshake for every connection. */
+/** As in k6, every connection has a full handshake, and a certificate needs the host among its alternative names. */
 export function networkOfScript({ plan, script }: Scope, own: Pick<Plan, "tls" | "proxies"> = {}): Network {
   const { resources, options } = script.source;
-  const usual = networkOf({ ...plan, ...own, tls: { ...plan.tls, ...own.tls, resume: false } }, resources)!;
+  const tls = { ...plan.tls, ...own.tls, resume: false };
+  const usual = { ...networkOf({ ...plan, ...own, tls }, resources)!, ignoresCommonName: true };
   const network = usual.identities?.length && own.tls?.cert === undefined ? withChosenCertificate(usual) : usual;
   if (options["tlsAIAFetch"] !== true || network.isInsecure) return network;
   return withFetchedIssuers(network, (text) => script.logOnce("warn", text));

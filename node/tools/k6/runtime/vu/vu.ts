@@ -9,7 +9,7 @@ import { nameOfCall } from "../../../../engine/session/measured-call.ts";
 import { Session } from "../../../../engine/session/session.ts";
 import type { Refusal } from "../../../../net/guard.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
-import type { VuHost } from "../contract.ts";
+import { ASYNC_MARK, type VuHost } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { CANCELLED, EventLoop, type LoopOwner } from "./event-loop.ts";
 import { MAX_WAITING_HANDLERS } from "./limits.ts";
@@ -22,7 +22,7 @@ import type { TagSet } from "./tags.ts";
 export type Outcome =
   | { readonly kind: "returned"; readonly result: unknown }
   /** The text describes an exception, with its place in the user's files. */
-  | { readonly kind: "threw"; readonly text: string }
+  | { readonly kind: "threw"; readonly text: string; readonly isOfPromise?: boolean }
   /** The whole run must stop. The text is the reason. */
   | { readonly kind: "aborted"; readonly text: string }
   /** The allow-list refused a host, and the session has counted the iteration as dropped. */
@@ -126,7 +126,8 @@ export class Vu implements VuHost, LoopOwner {
   /** Runs the init code. The listener may be called before this method returns. */
   init(listener: Listener): void {
     this.#listener = listener;
-    this.loop.runInit();
+    // Most scripts have no promises, and their VUs start without that delay.
+    this.loop.runInit(this.id === 0 || this.script.mentions("Promise") || this.script.mentions(ASYNC_MARK));
   }
 
   /**
@@ -163,7 +164,7 @@ export class Vu implements VuHost, LoopOwner {
     // An interrupted iteration may have left the VU in a group.
     if (group !== this.group && this.tags !== null) this.enterGroup(group);
     const fn = (this.#fn = this.exports[name]);
-    if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument);
+    if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument, this.id === 0);
     else this.onThrown(new TypeError(`The script exports no function "${name}".`));
   }
 
@@ -222,12 +223,12 @@ export class Vu implements VuHost, LoopOwner {
     this.#end(result === undefined ? RETURNED : { kind: "returned", result });
   }
 
-  onThrown(error: unknown): void {
+  onThrown(error: unknown, isOfPromise = false): void {
     const text = this.script.describe(error);
     // If a function returns the promise of a package without awaiting it, the function is all that is known.
     const hasNoPlace = this.connections !== null && typeof this.#fn === "function" && !text.includes("\n    at ");
     const place = hasNoPlace ? this.script.program.placeOf(this.#fn) : "";
-    this.#end({ kind: "threw", text: place === "" ? text : `${text}\n    at ${place}` });
+    this.#end({ kind: "threw", text: place === "" ? text : `${text}\n    at ${place}`, isOfPromise });
   }
 
   onStrayRejection(error: unknown): void {

@@ -52,6 +52,7 @@ export class Link implements Caller, Adopter, Waiter {
   #pings: Map<string, number> | null = null;
   #pingCount = 0;
   #isPaused = false;
+  #isHandshakeRecorded = false;
   #unreadBytes = 0;
 
   /** `onEvent` is called when an event is queued for `next`, when postponed writes are sent, and when the link ends. */
@@ -98,6 +99,13 @@ export class Link implements Caller, Adopter, Waiter {
     };
     this.#handshake = request;
     this.#vu.session!.send(operation, request, this, monotonicMs());
+  }
+
+  /** Gives up a handshake that is under way, which then counts as refused. Returns false if it has ended already. */
+  cancelHandshake(): boolean {
+    if (!this.#vu.session!.abortCallOf(this)) return false;
+    this.#settle({ type: "refused", error: "the socket was closed before it had connected" });
+    return true;
   }
 
   next(): LinkEvent | undefined {
@@ -210,6 +218,8 @@ export class Link implements Caller, Adopter, Waiter {
   }
 
   #recordHandshake(endMs: number): void {
+    if (this.#isHandshakeRecorded) return;
+    this.#isHandshakeRecorded = true;
     this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
     // An attempt that the agent gave up at once would make the target look fast.
     if (this.exchange?.error !== "generator") this.#observe("ws_connecting", Math.max(0, endMs - this.#startMs));

@@ -33,7 +33,11 @@ describe("the sources of options under loadswarm k6", () => {
   it("merge tags only with that feature", () => {
     const sources = { exported: { tags: { a: "1", b: "1" } }, flags: { tag: ["b=2"] } };
     assert.deepEqual(combined(sources).tags, { b: "2" });
-    assert.deepEqual(combined({ ...sources, features: ["merge-run-tags"] }).tags, { a: "1", b: "2" });
+    assert.deepEqual(combined({ ...sources, features: ["merge-run-tags"] }).tags, {
+      a: "1",
+      b: "2",
+      k6_feature_merge_run_tags: "true",
+    });
   });
 
   it("refuse a run that would wait to be resumed", () => {
@@ -44,7 +48,7 @@ describe("the sources of options under loadswarm k6", () => {
 describe("an execution segment", () => {
   const shared = { executor: "shared-iterations", vus: 7, iterations: 23 };
 
-  it("gets the VUs and iterations that k6 1.2.3 gives it", () => {
+  it("gets the VUs and iterations that k6 gives it", () => {
     const sequence = "0,1/3,1/2,1";
     const cases = [["0:1/3", sequence], ["1/3:1/2", sequence], ["1/2:1", sequence], ["25%"], ["0.2:2/3"]];
     const shares = cases.map((each) => inSegment(shared, ...each)).map(({ vus, iterations }) => `${vus}:${iterations}`);
