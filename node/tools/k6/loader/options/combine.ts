@@ -59,7 +59,7 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   const selection = new Selection(k6 === undefined ? {} : flags, warn);
   const layers = selection.withoutShortcuts([
     k6 === undefined ? {} : fromObject(k6.config.options, `${k6.config.file}: `, warn, keeps),
-    fromObject(exported, "options.", warn, keeps),
+    fromObject(k6 === undefined ? exported : withoutFeatures(exported, warn), "options.", warn, keeps),
     fromVariables(variables, keeps),
     fromFlags(flags),
   ]);
@@ -68,9 +68,9 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   if (features.length > 0) options.features = features;
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
+  if (k6 === undefined) return options;
   for (const name of features)
     options.tags = { ...(options.tags as object), [`k6_feature_${name.replaceAll("-", "_")}`]: "true" };
-  if (k6 === undefined) return options;
   // Agents send more log lines if the log goes to a file, so tell them that it does. They do not need the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
   if (k6.secretSources?.length) options.secretSources = k6.secretSources;
@@ -85,6 +85,11 @@ function overridden(lower: Entries, upper: Entries, warn: Warn): Entries {
   if ("scenarios" in lower)
     warn("options.scenarios is not used, because a flag, a K6_ variable or another source sets the load");
   return { ...Object.fromEntries(Object.entries(lower).filter(([name]) => !LOAD.includes(name))), ...both };
+}
+
+function withoutFeatures({ features, ...others }: Readonly<Entries>, warn: Warn): Entries {
+  if (features) warn("options.features has no effect: as in k6, use --features, K6_FEATURES or the configuration file");
+  return others;
 }
 
 function knownFeatures(names: readonly string[], warn: Warn): string[] {
