@@ -236,7 +236,7 @@ export class Agent {
       // A solo agent starts its only run immediately, so start the load threads now. A script needs a sandbox instead;
       // if the sandbox fails to start, the error is reported later, when the run is prepared. A test that runs in an
       // external program, such as Python, needs neither.
-      if (config.allowScripts && Object.keys(config.programs).length === 0)
+      if (config.allowScripts && Object.keys(config.programs).every((name) => name === "browser"))
         solo.#engine.prepare("script").catch(() => {});
       else if (!config.allowScripts) await solo.#engine.prepare();
       await solo.#startPushes(config);

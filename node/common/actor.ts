@@ -23,6 +23,8 @@ export class Actor {
   iteration: number | undefined;
   /** The latest row of each source. The list is replaced and never changed, so that it can be shared. */
   rows: readonly UsedRow[];
+  /** The file with a picture of the page on which a step of the iteration has failed. */
+  declare screenshot?: string;
 
   constructor(vu?: number, iteration?: number, rows = NO_ROWS) {
     this.vu = vu;

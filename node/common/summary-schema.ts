@@ -153,6 +153,8 @@ export const EXAMPLE = v.object({
   /** The value of a header such as `x-request-id`, in the response or else in the request. */
   requestId: optional(v.string()),
   traceId: optional(v.string()),
+  /** A picture of the page on which a browser's step has failed. The path starts at the folder of the command. */
+  screenshot: optional(v.string()),
   rows: optional(v.array(DATA_ROW)),
 });
 

@@ -22,7 +22,11 @@ export interface RunInputs {
   readonly zone?: string;
   /** The time at which the run was published. All agents can derive the same random numbers from it. */
   readonly publishedAtMs?: number;
+  /** Set if the run has a browser. */
+  readonly browser?: BrowserIdentity;
 }
+
+export type BrowserIdentity = Readonly<Record<"version" | "userAgent", string>>;
 
 export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };
 

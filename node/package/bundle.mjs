@@ -26,6 +26,7 @@ export const ENTRY_POINTS = [
   "node/client/kubernetes/tether.ts",
   "node/cli/debug/sandbox-job.ts",
   "node/tools/k6/command/summary-job.ts",
+  "node/engine/browser/host/main.ts",
   "node/engine/sandbox/job-thread.ts",
   "node/engine/sandbox/main.ts",
   "node/engine/sandbox/start-spares.ts",

@@ -2,6 +2,7 @@
 // but may not import the tools' row.ts files, so the flags cannot be defined there.
 
 import * as jmeter from "./jmeter/flags.ts";
+import * as k6 from "./k6/flags.ts";
 import * as locust from "./locust/flags.ts";
 
 export { ARTILLERY_OPTIONS } from "./artillery/flags.ts";
@@ -22,18 +23,21 @@ type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUT
  */
 export const PROGRAMS = WITH_PROGRAM.map(({ PROGRAM }) => PROGRAM);
 
+/** These are all programs that an agent can be given. No image has a browser. */
+export const AGENT_PROGRAMS = [...PROGRAMS, k6.PROGRAM];
+
 /** The flags for tests that another program runs. Every command that loads a test accepts them. */
 export const PROGRAM_INPUTS = [
-  ...PROGRAMS.map(({ option }) => option),
+  ...AGENT_PROGRAMS.map(({ option }) => option),
   ...INCLUDES,
   locust.MASTER_KIND,
   ...WITH_PROGRAM.flatMap((tool): readonly Inputs[number][] => ("INPUTS" in tool ? tool.INPUTS : [])),
 ] as const;
 
-export type NamedPrograms = { readonly [P in (typeof PROGRAMS)[number] as P["option"]["name"]]?: string | null };
+export type NamedPrograms = { readonly [P in (typeof AGENT_PROGRAMS)[number] as P["option"]["name"]]?: string | null };
 
 /** Picks the paths of the programs from a command's option values. A program that was not given is null. */
 export function programsIn(values: NamedPrograms): Required<NamedPrograms> {
-  const entries = PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
+  const entries = AGENT_PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
   return Object.fromEntries(entries) as Required<NamedPrograms>;
 }

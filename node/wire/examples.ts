@@ -5,7 +5,7 @@ import { MAX_KEY_TEXT_LENGTH } from "../metrics/series/series.ts";
 import { keptTallies, type Spread, TALLY_KINDS } from "../metrics/series/spread.ts";
 import { choice, count, type Loose, messages, number, text, timeMs } from "./check.ts";
 
-const TEXTS = ["method", "url", "address", "instance", "requestId", "traceId"] as const;
+const TEXTS = ["method", "url", "address", "instance", "requestId", "traceId", "screenshot"] as const;
 
 /** A number that may be absent is sent increased by 1, because 0 is a valid value. */
 const increased = (value: number | undefined): number => (value === undefined ? 0 : value + 1);

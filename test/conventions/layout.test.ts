@@ -92,6 +92,7 @@ const LAYERS: Record<string, string[]> = {
   "node/engine": [
     "engine.ts",
     "contention.ts memory-watch.ts sandbox",
+    "browser",
     "child",
     "threads",
     "executors",
@@ -102,6 +103,7 @@ const LAYERS: Record<string, string[]> = {
     "mailbox programs",
     ".",
   ],
+  "node/engine/browser": ["host", "."],
   "node/tools/flow/runtime": [".", "checks", "values"],
   "node/protocols": [
     ".",
@@ -116,7 +118,7 @@ const LAYERS: Record<string, string[]> = {
   "node/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/tools/k6/runtime": [
     ".",
-    "grpc modules ws",
+    "browser grpc modules ws",
     "http",
     "vu",
     "encoding.ts experimental html program",

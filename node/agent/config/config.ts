@@ -204,7 +204,9 @@ function ceilingsOf({ ceilings }: AgentConfig, agent: string): Ceiling[] {
 function checkPrograms(config: AgentConfig): Programs {
   const entries = Object.entries(programsIn(config)).flatMap(([name, named]) => {
     if (!named) return [];
-    const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === name)!;
+    const tool = ENGINE_TOOLS.all().find(
+      ({ traits, optionalProgram }) => (traits.program ?? optionalProgram) === name,
+    )!;
     const { isPythonLocal: isLocal = false, sharedVariables = [] } = config;
     return [[name, { path: tool.findProgram!(named, process.env), isLocal, sharedVariables }]];
   });

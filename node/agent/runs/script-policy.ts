@@ -37,7 +37,7 @@ export class ScriptPolicy {
   refusalOf(hash: string, plan?: Plan, isSigned = true): string | null {
     const { allowScripts, programs, operators, planAtStart } = this.#config;
     if (plan?.program !== undefined && programs[plan.program] === undefined)
-      return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --${plan.program}${allowScripts ? "" : " and --allow-scripts"}`;
+      return `it runs no ${plan.runsInSandbox ? plan.program : PLAN_TOOLS.of(plan).noun}s, because it was started without --${plan.program}${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
     if (planAtStart !== null && planHash(planAtStart) === hash) return null;
     // With `--operators`, the permit of every run that gets here has been verified.

@@ -11,7 +11,7 @@ import { bounded } from "../follow/bounded-source.ts";
 import type { Follower } from "../follow/follow.ts";
 import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
-import { localPrograms } from "../local/local-programs.ts";
+import { earlyPrograms, localPrograms } from "../local/local-programs.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { followerOf, followOptionsOf } from "../source/follower.ts";
@@ -41,12 +41,14 @@ export async function command(
   const allowed = await allowedTargets(hosts, given["allow-target"], io);
   const values = { ...given, ...pushes, "allow-target": allowed };
   const needs = {
-    ...localPrograms(plan, given, io),
+    ...(plan === null ? earlyPrograms(tool!, given, io) : localPrograms(plan, given, io)),
     localZones: plan === null ? [] : zonesNeededBy(plan),
   };
   const allowsScripts = tool?.traits.hasCode ?? (await preparing).loaded.hasCode;
   return withLocalSwarm({ ...values, ...needs }, allowsScripts, io, async (swarm) => {
     const { loaded, note, finish } = await preparing;
+    // This names a program that an agent which was started early lacks.
+    localPrograms(loaded.plan, given, io);
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     if (swarm.consoleUrl !== null) note(`console: ${swarm.consoleUrl}/`);

@@ -1,5 +1,6 @@
 // Runs one script's load, setup and teardown inside its sandbox process, as the agent's messages direct.
 
+import { BroadcastChannel } from "node:worker_threads";
 import type { OpenCounts } from "../../budget/open-count.ts";
 import { CONNECTION_KIB } from "../../budget/sizes.ts";
 import type { Interval, Snapshot } from "../../metrics/results.ts";
@@ -7,6 +8,7 @@ import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import { SharedClock } from "../../timing/clock.ts";
+import { FROM_BROWSER, TO_BROWSER, type ToBrowser } from "../browser/messages.ts";
 import { timeZoneIn } from "../programs/time-zone.ts";
 import type { Measured } from "../recording/report.ts";
 import { allowPretenuring, shrinkHeapRegularly } from "../threads/garbage.ts";
@@ -30,11 +32,14 @@ export class EngineTenant implements Tenant {
   /** What one VU of the script needs, and what is left for all of them. Null once a warning has been given. */
   #vuMemory: { readonly bytes: number; readonly freeBytes: number } | null = null;
   #hasTimeZone = false;
+  readonly #fromBrowser = new BroadcastChannel(FROM_BROWSER);
 
   constructor(settings: EngineSettings, host: TenantHost) {
     this.#settings = settings;
     this.#host = host;
     shrinkHeapRegularly();
+    new BroadcastChannel(TO_BROWSER).onmessage = ({ data }) =>
+      host.send({ kind: "browser", message: data as ToBrowser });
     this.#clock = new SharedClock(settings.clockBaseMs);
     this.#engine = new ThreadEngine({
       ...settings,
@@ -82,6 +87,8 @@ export class EngineTenant implements Tenant {
       }
       case "pass":
         return this.#engine.takePass(message.pass);
+      case "browser":
+        return this.#fromBrowser.postMessage(message.message);
       case "phase":
         return void this.#runPhase(message);
       case "cancel":

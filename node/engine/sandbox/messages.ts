@@ -11,6 +11,7 @@ import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Pass, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { AbortKind, Plan } from "../../plan/types.ts";
+import type { FileToSave, FromBrowser, ToBrowser } from "../browser/messages.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
 import type { AgentMemory } from "../threads/process-engine.ts";
@@ -47,6 +48,7 @@ export type ToEngine =
     }
   | (ScriptOfRun & { readonly kind: "phase"; readonly id: number; readonly phase: Phase })
   | { readonly kind: "pass"; readonly pass: Pass }
+  | { readonly kind: "browser"; readonly message: FromBrowser }
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "close"; readonly id: number };
 
@@ -90,6 +92,7 @@ export interface ReportMessage {
 export type FromEngine =
   | ReportMessage
   | { readonly kind: "log"; readonly run: string; readonly lines: readonly LogLine[] }
+  | { readonly kind: "browser"; readonly message: ToBrowser | FileToSave }
   | { readonly kind: "holds"; readonly holds: Holds }
   | { readonly kind: "vus"; readonly event: VuEvent }
   | { readonly kind: "samples"; readonly batch: SampleBatch }

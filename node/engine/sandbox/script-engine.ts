@@ -1,5 +1,6 @@
 // The part of the load engine that runs scripts. It gives each run a sandbox, and adds up what the sandboxes use.
 
+import { createRequire } from "node:module";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -8,13 +9,16 @@ import type { Measured } from "../recording/report.ts";
 import type { PhaseResult, RunInputs } from "../resources.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
-import type { AgentMemory, ProcessEngine, Usage } from "../threads/process-engine.ts";
+import type { AgentMemory, ProcessEngine, ToolEngineOptions, Usage } from "../threads/process-engine.ts";
 import { EngineSandbox } from "./engine-sandbox.ts";
 import type { EngineSettings } from "./messages.ts";
 import { MAX_MEMORY_PER_THREAD_BYTES, NO_USAGE } from "./sandbox.ts";
 import { ScriptRun } from "./script-run.ts";
 
-export interface ScriptEngineOptions extends EngineSettings, EngineListener {
+const require = createRequire(import.meta.url);
+
+export interface ScriptEngineOptions
+  extends EngineSettings, EngineListener, Pick<ToolEngineOptions, "programs" | "mailboxOf"> {
   readonly clock: SharedClock;
   readonly scriptMemoryBytes?: number | undefined;
 }
@@ -67,6 +71,7 @@ export class ScriptEngine implements ProcessEngine {
 
   followMemory(memory: AgentMemory): void {
     for (const { process } of this.#sandboxes) process.send({ kind: "memory", ...memory });
+    for (const run of this.#runs.values()) run.followMemory(memory.freeBytes);
   }
 
   measure(): Measured[] {
@@ -97,6 +102,15 @@ export class ScriptEngine implements ProcessEngine {
         const spare = this.#spare;
         this.#spare = null;
         return spare === null || spare.hasEnded ? this.#start() : spare;
+      },
+      newBrowser: (plan, files) => {
+        const { RunBrowser } = require("../browser/run-browser.ts") as typeof import("../browser/run-browser.ts");
+        const { programs, guard, mailboxOf } = this.#options;
+        return new RunBrowser(plan, files, {
+          path: programs!["browser"]!.path,
+          guard,
+          mailbox: () => mailboxOf?.(id) ?? null,
+        });
       },
       onIdle: () => this.#runs.get(id) === run && this.#runs.delete(id),
     });

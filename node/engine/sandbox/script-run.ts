@@ -9,9 +9,10 @@ import { type Assignment, losesPositions, mergeSegments } from "../../plan/sched
 import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../../timing/clock.ts";
+import type { RunBrowser } from "../browser/run-browser.ts";
 import { Restarts } from "../child/supervision.ts";
 import type { Measured } from "../recording/report.ts";
-import type { PhaseResult, RunInputs } from "../resources.ts";
+import type { BrowserIdentity, PhaseResult, RunInputs } from "../resources.ts";
 import { interruptedText } from "../threads/crash-report.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import type { PhaseJob } from "../threads/phase.ts";
@@ -24,6 +25,7 @@ export interface ScriptRunHost {
   readonly clock: SharedClock;
   readonly listener: EngineListener;
   newSandbox(): EngineSandbox;
+  newBrowser(plan: Plan, files: RunInputs["files"]): RunBrowser;
   /** Reports that the run needs no sandbox any more. */
   onIdle(run: string): void;
 }
@@ -46,6 +48,8 @@ export class ScriptRun {
   readonly #run: string;
   readonly #host: ScriptRunHost;
   #sandbox: EngineSandbox | null = null;
+  #browser: RunBrowser | null = null;
+  #ofBrowser: { readonly browser?: BrowserIdentity } = {};
   #load: Load | null = null;
   #phases = 0;
   /** True from `prepare` to `release`. The sandbox then stays alive between the setup, the load and the teardown. */
@@ -57,9 +61,19 @@ export class ScriptRun {
     this.#host = host;
   }
 
-  prepare(plan: Plan, { files, ...inputs }: RunInputs): Promise<void> {
+  async prepare(plan: Plan, { files, ...inputs }: RunInputs): Promise<void> {
     this.#isHeld = true;
-    return this.#running().prepare({ run: this.#run, plan, inputs }, files);
+    const sandbox = this.#running();
+    if (plan.program === "browser") {
+      this.#browser ??= this.#host.newBrowser(plan, files);
+      this.#browser.onMessage = (message) => this.#sandbox?.process.send({ kind: "browser", message });
+      this.#ofBrowser = { browser: await this.#browser.start() };
+    }
+    return sandbox.prepare({ run: this.#run, plan, inputs: { ...inputs, ...this.#ofBrowser } }, files);
+  }
+
+  followMemory(freeBytes: number): void {
+    this.#browser?.send({ kind: "memory", freeBytes });
   }
 
   release(): void {
@@ -119,6 +133,7 @@ export class ScriptRun {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#sandbox?.close();
+    await this.#browser?.end();
     if (this.#load !== null) this.#giveUp(this.#load);
   }
 
@@ -131,7 +146,8 @@ export class ScriptRun {
   }
 
   #send({ inputs: { files, ...inputs }, isResumed }: Load, assignment: Assignment): void {
-    this.#running().process.send({ kind: "assign", assignment, inputs, isResumed }, files);
+    const all = { ...inputs, ...this.#ofBrowser };
+    this.#running().process.send({ kind: "assign", assignment, inputs: all, isResumed }, files);
   }
 
   #receive(message: FromSandbox): void {
@@ -139,6 +155,7 @@ export class ScriptRun {
     const load = this.#load;
     if (message.kind === "log") listener.onLog?.(this.#run, message.lines);
     else if (message.kind === "samples") listener.onSamples?.(this.#run, message.batch);
+    else if (message.kind === "browser") this.#browser?.send(message.message);
     else if (message.kind === "holds") listener.onHolds?.(this.#run, message.holds);
     else if (message.kind === "vus") listener.onVuEvent?.(message.event);
     else if (message.kind === "error") listener.onError(new Error(message.message));
@@ -156,6 +173,7 @@ export class ScriptRun {
   /** Handles the death of a sandbox. The summary counts the time from its last report until the restart as lost. */
   #died(why: string): void {
     this.#sandbox = null;
+    void this.#browser?.end();
     const load = this.#load;
     if (load === null) return;
     const { clock, listener } = this.#host;
@@ -185,6 +203,7 @@ export class ScriptRun {
   }
 
   #finished({ results, assignment }: Load): void {
+    void this.#browser?.end();
     this.#host.listener.onFinished?.(results.measure(assignment));
     if (phaseTimeoutMs(assignment.plan, "teardown") === null) this.#isHeld = false;
     this.#endIfIdle();

@@ -21,7 +21,7 @@ export interface Occurrence {
   readonly atMs: number;
   readonly status: number;
   readonly durationMs?: number | undefined;
-  readonly actor?: Pick<Actor, "vu" | "iteration" | "rows"> | undefined;
+  readonly actor?: Pick<Actor, "vu" | "iteration" | "rows" | "screenshot"> | undefined;
   readonly address?: string | undefined;
   readonly instance?: string | undefined;
   /** The request with all the headers that were sent. */
@@ -80,6 +80,7 @@ export function exampleOf(
     instance: short(instance),
     requestId: short(requestId && mask(requestId)),
     traceId: TRACEPARENT.exec(valueIn(request?.headers ?? [], /^traceparent$/) ?? "")?.[1],
+    screenshot: actor?.screenshot,
     rows: actor?.rows.length ? actor.rows.slice(0, MAX_ROWS).map(dataRowOf) : undefined,
     exchange: withExchange && request ? JSON.stringify(exchangeOf(occurrence, request, url!, mask)) : undefined,
   };

@@ -12,6 +12,8 @@ export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
   runtime?(): Runtime;
   /** Runs the test in processes of its own. */
   engine?(): EngineFactory;
+  /** The program that only some of the tool's tests need. */
+  readonly optionalProgram?: string;
   /** Returns the absolute path of `traits.program`, which the user may have named. @throws LoadswarmError CONFIG_INVALID */
   findProgram?(named: string | null, env: Variables): string;
   /** Lists what is installed beside that program, so that a command can send what an agent lacks. */

@@ -24,6 +24,7 @@ export interface Example {
   readonly instance?: string;
   readonly requestId?: string;
   readonly traceId?: string;
+  readonly screenshot?: string;
   readonly rows?: readonly DataRow[];
   /** The headers and bodies, as the JSON text of common/exchange-schema.ts. Agents pass it on without reading it. */
   readonly exchange?: string;

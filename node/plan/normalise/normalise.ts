@@ -106,6 +106,7 @@ export function normalise(
   const plan: Plan = {
     kind: tool.kind,
     ...tool.traits,
+    ...tool.traitsOf?.(k6OptionsOf(settings)),
     ...headOf(document),
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),

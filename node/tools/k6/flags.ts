@@ -1,6 +1,6 @@
 // The flags that commands accept for k6 scripts. They have k6's names, and override the script's options.
 
-import type { OptionSpec, Place, Values } from "../../loader/options/spec.ts";
+import { option as optionOf, type OptionSpec, type Place, type Values } from "../../loader/options/spec.ts";
 import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "./plan/option-table.ts";
 import type { UrlSource } from "./plan/url-sources.ts";
 
@@ -20,6 +20,19 @@ export const SCRIPT_OPTIONS = Object.values(OPTIONS)
 
 export const ITERATIONS = SCRIPT_OPTIONS.find(({ name }) => name === "iterations")!;
 export const NO_CONNECTION_REUSE = SCRIPT_OPTIONS.find(({ name }) => name === "no-connection-reuse")!;
+
+export const PROGRAM = {
+  option: {
+    ...optionOf(
+      "browser",
+      "string",
+      "PATH",
+      "Chromium for k6/browser (default: K6_BROWSER_EXECUTABLE_PATH, or the installed one)",
+    ),
+    bare: "auto",
+  },
+  agentHelp: "with --allow-scripts, run k6/browser in this Chromium, or without PATH in the installed one",
+} as const;
 
 /** The values of `SCRIPT_OPTIONS`, and of the flags that scripts share with plans. `duration` is in milliseconds. */
 export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> &

@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import { isScriptFile } from "../../common/script-file.ts";
 import type { Tool } from "../tool.ts";
+import { browserScenarios } from "./plan/browser.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -18,6 +19,13 @@ export const k6: Tool = {
     hasRatesOfWholeRun: true,
     tagsTrafficByIteration: true,
   },
+  traitsOf: (options) => (browserScenarios(options).length > 0 ? { program: "browser", hasMessages: true } : {}),
+  optionalProgram: "browser",
+  findProgram: (named, env) =>
+    (require("../../engine/browser/chromium.ts") as typeof import("../../engine/browser/chromium.ts")).findChromium(
+      named,
+      env,
+    ),
   cost: {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",

@@ -27,7 +27,8 @@ export const hooks: CommandHooks = {
     return afterScriptRun(loaded, summary, { ...values, "allow-target": allowed }, io, data);
   },
 
-  async follow(loaded, { out, pushesK6Series }, options, io) {
+  async follow(loaded, { out, pushesK6Series }, given, io) {
+    const options = loaded.plan.hasMessages ? (await import("./screenshots.ts")).withScreenshots(given, io) : given;
     const named = outputsOf(out, io.env).filter(({ kind }) => pushesK6Series || kind !== REMOTE_WRITE);
     if (named.length === 0) return { loaded, ...(await follower(options, io)) };
     return (await import("./follow-samples.ts")).followSamples(named, loaded, options, io);

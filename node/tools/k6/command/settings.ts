@@ -17,7 +17,8 @@ const EXTENSIONS = "loadswarm adds no extensions to those that it has";
 /** k6's environment variables that have no effect here, each with the reason to show in the warning. */
 const IGNORED_VARIABLES: readonly (readonly [names: RegExp, why: string])[] = [
   [/^K6_(CLOUD\w+|EXIT_ON_RUNNING|SHOW_CLOUD_LOGS|NO_ARCHIVE_UPLOAD)$/, CLOUD],
-  [/^K6_BROWSER_/, "agents have no browser"],
+  [/^K6_BROWSER_(DEBUG|LOG\w*|TRACES_METADATA)$/, "the browser's protocol is neither logged nor traced"],
+  [/^K6_BROWSER_SCREENSHOTS_OUTPUT$/, "screenshots are saved in the current folder"],
   [/^K6_(ADDRESS|LINGER|PROFILING_ENABLED)$/, "there is no REST API of k6"],
   [/^K6_(AUTO_EXTENSION_RESOLUTION|BINARY_PROVISIONING|BUILD_SERVICE_URL|DEPENDENCIES_MANIFEST)$/, EXTENSIONS],
   [/^K6_(ENABLE_COMMUNITY_EXTENSIONS|PROVISION_\w+|STATSD_\w+)$/, EXTENSIONS],

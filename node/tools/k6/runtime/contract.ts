@@ -14,6 +14,8 @@ export interface Bundle {
   readonly packages?: PackageBundle;
   /** Set if the script has `packages`, and one of the user's own files names the global `process`. */
   readonly usesProcess?: true;
+  /** Set if the script imports `k6/browser`, which sends functions to a page as they were before they were compiled. */
+  readonly uncompiled?: string;
 }
 
 /** Everything that one VU's script can access, apart from the standard objects of JavaScript. */
@@ -84,6 +86,9 @@ for (const name of ["constructor", Symbol.toStringTag, BEFORE_REST])
 
 /** The compiler puts this marker before the closing brace of each function that the script declared async. */
 export const ASYNC_MARK = "/*async*/";
+
+/** If a bundle has `uncompiled`, this comment in each function gives the function's range in it. */
+export const SOURCE_MARK = /\/\*source (\d+) (\d+)\*\//;
 
 const NO_TOKEN = {};
 

@@ -29,6 +29,7 @@ const MODULES: Readonly<Record<string, BuiltInModule>> = {
     blocks: ["sleep"],
     calls: ["check", "group"],
   },
+  "k6/browser": { load: () => (require("./browser/module.ts") as typeof import("./browser/module.ts")).browserModule },
   "k6/crypto": {
     load: () => () => ({ ...(require("./crypto/hashes.ts") as typeof import("./crypto/hashes.ts")).CRYPTO_MODULE }),
   },
@@ -122,6 +123,6 @@ export function builtInModule(specifier: string): BuiltInModule {
 /** Returns why a k6 module is unavailable, if it is. Importing it is allowed as long as no running scenario uses it. */
 export function absenceOf(specifier: string): "browser" | "extension" | undefined {
   if (BUILT_IN_MODULES.includes(specifier)) return undefined;
-  if (/^k6\/(experimental\/|x\/)?browser$/.test(specifier)) return "browser";
+  if (/^k6\/(experimental|x)\/browser$/.test(specifier)) return "browser";
   return specifier.startsWith("k6/x/") ? "extension" : undefined;
 }

@@ -45,6 +45,7 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
       modules,
       ...(packages && { packages }),
       ...(usesProcess && { usesProcess }),
+      ...(modules.includes("k6/browser") && { uncompiled: bundled.code }),
     },
     files,
     manifests,

@@ -220,7 +220,7 @@ export class Imports implements Plugin {
       this.modules.add(path);
       return { external: true };
     }
-    // Allow k6/browser and extensions for now. Whether they are an error depends on the scenarios that run.
+    // Allow earlier browser modules and extensions for now. Whether they are an error depends on the scenarios that run.
     if (absenceOf(path) !== undefined) return { external: true };
     const hint = `A script can import ${BUILT_IN_MODULES.join(", ")}.`;
     return problem("PLAN_INVALID", `"${path}" is not a supported module`, hint);

@@ -108,13 +108,13 @@ export class ModuleRewriter {
   }
 
   /**
-   * Returns a stub for a module that agents lack. Calling the k6/browser stub throws, as k6 does without a scenario's
-   * `browser` option. Calling an extension's stub does nothing, since no running scenario needs its result.
+   * Returns a stub for a module that agents lack. Calling the stub of an earlier browser module throws.
+   * Calling an extension's stub does nothing, since no running scenario needs its result.
    */
   #standIn(specifier: string, absence = absenceOf(specifier)): string | undefined {
     if (absence === undefined) return undefined;
     const name = `${this.#options.prefix}${absence}`;
-    const message = quote("k6/browser needs a browser, and browser tests are not supported");
+    const message = quote(`${specifier} was removed from k6. Import k6/browser instead, and await its methods.`);
     const use = absence === "browser" ? `() => { throw new Error(${message}); }` : `() => ${name}`;
     const get = `(_, key) => key === Symbol.toPrimitive ? () => "" : typeof key === "symbol" || key === "then" ? void 0 : ${name}`;
     this.#declarations.add(

@@ -20,7 +20,7 @@ import {
   packagesMayBlock,
   vusMayMakeCode,
 } from "./requirements.ts";
-import { parseScript, type Syntax } from "./syntax.ts";
+import { isFunction, parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
 export interface BundledModule {
@@ -93,11 +93,13 @@ function rewrite(
   const options = { ...bundled, prefix, libraries, refuse, analysis, files, vusMakeCode };
   const linking = new LinkingRewriter(edits, syntax, options);
   const jsonReads = new JsonReadRewriter(edits, syntax, analysis, prefix);
+  const marksSources = bundled.modules.includes("k6/browser");
   for (const node of syntax.nodes) {
     if (node.start >= edits.code.length - unusedLength) break;
     const { type } = node;
     const isCompound = type !== "Identifier" && type !== "Literal";
     if (isCompound) waiting.enter(node);
+    if (marksSources && isFunction(node)) edits.insert(node.body.start, `/*source ${node.start} ${node.end}*/`);
     linking.rewrite(node);
     if (!isCompound) continue;
     const around = aroundSpread(node, node.parent);

@@ -3,7 +3,7 @@
 import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { scenarioOfShortcuts } from "../../plan/options.ts";
-import { refuseBrowsers } from "./browser.ts";
+import { checkBrowsers } from "./browser.ts";
 import type { Warn } from "./combine.ts";
 import { inSegment } from "./segment.ts";
 import { type Entries, OptionError } from "./values.ts";
@@ -23,7 +23,7 @@ export function usesShortcuts({ scenarios = {} }: Readonly<Entries>): boolean {
 export function scenariosOf(options: Readonly<Entries>, functions: readonly string[], warn: Warn): Entries {
   refuseConflicts(options);
   const given = usesShortcuts(options) ? { default: fromShortcuts(options, warn) } : (options.scenarios as Entries);
-  refuseBrowsers(given);
+  checkBrowsers(given);
   if (!usesShortcuts(options) && "vus" in options) warn("vus has no effect, because each scenario sets its own VUs");
   const whole = mapValues(given, (scenario, name) => planned(name, scenario as Entries, functions, warn));
   return inSegment(withVus(whole as Record<string, Entries>, warn), options);

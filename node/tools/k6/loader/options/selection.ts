@@ -1,7 +1,6 @@
 // Applies k6's flags --scenario and --once to the options of a script.
 
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
-import { browserScenarios } from "./browser.ts";
 import { type Entries, OptionError } from "./values.ts";
 
 const SHORTCUTS = ["vus", "duration", "iterations", "stages"];
@@ -56,8 +55,6 @@ export class Selection {
       const hint = didYouMean(missing, known) || `; it has ${known.join(", ") || "no named scenario"}`;
       throw new OptionError(["--scenario"], `names ${JSON.stringify(missing)}, which the script lacks${hint}`);
     }
-    const needy = browserScenarios(scenarios).filter((name) => !names.includes(name));
-    if (needy.length > 0) this.#warn(`--scenario leaves out the scenarios that need a browser: ${needy.join(", ")}`);
     const skipped = Object.keys(thresholds ?? {}).filter((selector) => {
       const [, name = ""] = /.*[{,]\s*["']?scenario["']?\s*:\s*["']?(.*?)["']?\s*[,}]/.exec(selector) ?? [];
       return known.includes(name) && !names.includes(name);

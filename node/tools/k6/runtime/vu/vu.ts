@@ -30,6 +30,14 @@ export type Outcome =
 
 export interface Listener {
   onOutcome(outcome: Outcome): void;
+  interrupt?(): void;
+}
+
+/** What an iteration has open in a browser. */
+export interface BrowserVisit {
+  /** Records what is left, before the iteration counts as ended. */
+  finish(outcome: Outcome): Promise<void>;
+  close(): void;
 }
 
 /** Creates a VU's built-in modules and globals. It is injected, as files in this folder may not import the modules. */
@@ -69,6 +77,7 @@ export class Vu implements VuHost, LoopOwner {
   isMuted = false;
   /** The VU's cookie jar, or null while the VU has no cookies. */
   cookies: CookieJar | null = null;
+  visit: BrowserVisit | null = null;
   readonly #builtins: Builtins;
   readonly #instance: Instance;
   readonly #modules: Record<string, Record<string, unknown>> = {};
@@ -203,9 +212,15 @@ export class Vu implements VuHost, LoopOwner {
   /** Stops the script without telling the listener. The caller must abort the VU's requests. */
   interrupt(): void {
     this.#listener = null;
+    this.#closeVisit();
     this.loop.cancel();
     // A VU whose init code has not ended is never used again.
     if (this.isInit) this.connections?.close();
+  }
+
+  /** Ends the iteration, which counts as interrupted. */
+  giveUp(): void {
+    this.#listener?.interrupt?.();
   }
 
   /** Stops the script and reports `outcome`. If the script is on the stack, the caller must throw the returned error. */
@@ -248,7 +263,12 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   onRefused(origin: string, refusal: Refusal): void {
-    if (this.connections!.isClosed || this.scope === null) return;
+    if (!this.connections!.isClosed) this.refuse(origin, refusal);
+  }
+
+  /** Counts a host that the allow-list has refused, and drops the iteration. */
+  refuse(origin: string, refusal: Refusal): void {
+    if (this.scope === null) return;
     const text = this.scope.recordRefusal(origin, refusal);
     if (!this.isRunning) return;
     this.session!.drop(origin);
@@ -264,7 +284,19 @@ export class Vu implements VuHost, LoopOwner {
     this.script.logOnce("warn", text);
   }
 
+  #closeVisit(): void {
+    this.visit?.close();
+    this.visit = null;
+  }
+
   #end(outcome: Outcome): void {
+    const { visit } = this;
+    if (visit === null || outcome.kind === "refused" || outcome.kind === "aborted") this.#report(outcome);
+    else void visit.finish(outcome).then(() => this.visit === visit && this.#report(outcome));
+  }
+
+  #report(outcome: Outcome): void {
+    this.#closeVisit();
     const listener = this.#listener;
     this.#listener = null;
     if (this.#sampler !== null) {
