@@ -119,6 +119,12 @@ export function destinationRulesOf(settings: Settings): Pick<Network, "hosts" | 
   return { hosts: settings.hosts, rules: (blacklistIPs ?? blockHostnames) && rulesOf(blocked, {}) };
 }
 
+/** Returns the network for the tunnels of a client that does its own TLS, but takes the run's proxies. */
+export function tunnelNetworkOf(settings: Settings, inputs: Inputs): Network {
+  const { proxies } = settings;
+  return { ...networkOf({ ...(proxies && { proxies }), hosts: {} }, inputs)!, ...destinationRulesOf(settings) };
+}
+
 const knownAuthorities = new WeakMap<SharedArrayBuffer, readonly string[]>();
 
 /** Returns the authorities of the run's publisher that this agent does not trust anyway, if there are any. */

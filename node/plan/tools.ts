@@ -11,8 +11,8 @@ export interface PlanTool {
   readonly noun: string;
   /** The properties of this kind of test, such as `hasCode`. The parser copies them into every plan of this kind. */
   readonly traits: Traits;
-  /** Returns the traits that depend on the options of a script. */
-  traitsOf?(options: Readonly<Record<string, unknown>>): Traits;
+  /** Returns other traits if the options of a script change them. */
+  traitsOf?(options: Readonly<Record<string, unknown>>): Traits | null;
   /** Returns true if a plan document is of this kind. If several tools match, the last in tools/table.ts wins. */
   hasDocument(document: Readonly<Record<string, unknown>>): boolean;
   /** Says how the plan document is validated and read. */

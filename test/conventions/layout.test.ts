@@ -103,7 +103,7 @@ const LAYERS: Record<string, string[]> = {
     "mailbox programs",
     ".",
   ],
-  "node/engine/browser": ["host", "."],
+  "node/engine/browser": ["run-browser.ts", "host", "."],
   "node/tools/flow/runtime": [".", "checks", "values"],
   "node/protocols": [
     ".",

@@ -2,7 +2,8 @@
 // them on. A visit is all that one iteration does in the browser.
 
 import type { GuardPolicy } from "../../net/guard.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { networkOf } from "../../net/network.ts";
+import type { BrowserIdentity } from "../resources.ts";
 
 /** The names of the BroadcastChannels between a sandbox's load threads and its main thread. */
 export const TO_BROWSER = "to the browser";
@@ -13,7 +14,7 @@ export interface BrowserSettings {
   readonly flags: readonly string[];
   readonly timeoutMs: number;
   readonly guard: GuardPolicy;
-  readonly network: Pick<Plan, "hosts" | "proxies" | "script">;
+  readonly network: Parameters<typeof networkOf>[0];
   /** The run's files with the logins of its proxies. */
   readonly logins: Readonly<Record<string, Uint8Array>>;
 }
@@ -88,3 +89,9 @@ export function mapObjects(value: unknown, replace: (other: object) => unknown, 
   }
   return copy;
 }
+
+/** What the browser process tells the agent itself. */
+export type ToAgent = { readonly kind: "ready"; readonly identity: BrowserIdentity } | { readonly kind: "alive" };
+export type FromAgent = { readonly kind: "start"; readonly settings: BrowserSettings } | MemoryMessage;
+export type MemoryMessage = { readonly kind: "memory"; readonly freeBytes: number };
+

@@ -12,7 +12,7 @@ import { SupervisedProcess } from "../child/supervision.ts";
 import type { Mailbox } from "../mailbox/mailbox.ts";
 import type { BrowserIdentity, RunInputs } from "../resources.ts";
 import { launchSettingsOf } from "./chromium.ts";
-import type { BrowserSettings, FileToSave, FromBrowser, ToBrowser } from "./messages.ts";
+import type { BrowserSettings, FileToSave, FromAgent, FromBrowser, MemoryMessage, ToAgent, ToBrowser } from "./messages.ts";
 
 /** Chromium gets only these variables of the agent, none of which holds a secret. */
 const INHERITED =
@@ -20,11 +20,6 @@ const INHERITED =
 const MAX_STDERR_LENGTH = 4096;
 /** The process reports once a second. With a lower value, it would be killed on an overloaded machine. */
 const MAX_SILENT_SECONDS = 60;
-
-/** What the browser process tells the agent itself. */
-export type ToAgent = { readonly kind: "ready"; readonly identity: BrowserIdentity } | { readonly kind: "alive" };
-export type FromAgent = { readonly kind: "start"; readonly settings: BrowserSettings } | MemoryMessage;
-type MemoryMessage = { readonly kind: "memory"; readonly freeBytes: number };
 
 class BrowserProcess extends SupervisedProcess {
   readonly ready: Promise<BrowserIdentity>;
@@ -91,18 +86,11 @@ export class RunBrowser {
   readonly #settings: BrowserSettings;
   #process: BrowserProcess | null = null;
 
-  constructor({ hosts, proxies, script }: Plan, files: RunInputs["files"], options: RunBrowserOptions) {
-    const names = Object.keys(proxies ?? {}).map(loginFileOf);
+  constructor(plan: Plan, files: RunInputs["files"], options: RunBrowserOptions) {
+    const names = Object.keys(plan.proxies ?? {}).map(loginFileOf);
     const logins = names.flatMap((name) => (name in files ? [[name, Buffer.from(files[name]!)]] : []));
-    const { blacklistIPs, blockHostnames } = script!.options;
-    const rules = { ...(blacklistIPs ? { blacklistIPs } : {}), ...(blockHostnames ? { blockHostnames } : {}) };
-    const network = {
-      ...(hosts && { hosts }),
-      ...(proxies && { proxies }),
-      script: { ...script!, env: {}, options: rules },
-    };
     const { path, guard } = (this.#options = options);
-    this.#settings = { path, guard, network, logins: Object.fromEntries(logins), ...launchSettingsOf(process.env) };
+    this.#settings = { path, guard, network: plan, logins: Object.fromEntries(logins), ...launchSettingsOf(process.env) };
   }
 
   start(): Promise<BrowserIdentity> {

@@ -38,8 +38,9 @@ export class EngineTenant implements Tenant {
     this.#settings = settings;
     this.#host = host;
     shrinkHeapRegularly();
-    new BroadcastChannel(TO_BROWSER).onmessage = ({ data }) =>
-      host.send({ kind: "browser", message: data as ToBrowser });
+    new BroadcastChannel(TO_BROWSER).addEventListener("message", ({ data }) =>
+      host.send({ kind: "browser", message: data as ToBrowser }),
+    );
     this.#clock = new SharedClock(settings.clockBaseMs);
     this.#engine = new ThreadEngine({
       ...settings,
@@ -88,6 +89,7 @@ export class EngineTenant implements Tenant {
       case "pass":
         return this.#engine.takePass(message.pass);
       case "browser":
+        // oxlint-disable-next-line unicorn/require-post-message-target-origin -- A channel is no window.
         return this.#fromBrowser.postMessage(message.message);
       case "phase":
         return void this.#runPhase(message);

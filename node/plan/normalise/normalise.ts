@@ -105,8 +105,7 @@ export function normalise(
   const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
   const plan: Plan = {
     kind: tool.kind,
-    ...tool.traits,
-    ...tool.traitsOf?.(k6OptionsOf(settings)),
+    ...(tool.traitsOf?.(k6OptionsOf(settings)) ?? tool.traits),
     ...headOf(document),
     targets: targets ?? [],
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),

@@ -5,9 +5,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { chromium } from "playwright-core";
 import { TargetGuard } from "../../../net/guard.ts";
-import { networkOf } from "../../../net/network.ts";
-import type { FromBrowser, ToBrowser } from "../messages.ts";
-import type { FromAgent, ToAgent } from "../run-browser.ts";
+import { tunnelNetworkOf } from "../../../net/network.ts";
+import type { FromAgent, FromBrowser, ToAgent, ToBrowser } from "../messages.ts";
 import { DevTools } from "./devtools.ts";
 import { type Host, Visit } from "./visit.ts";
 
@@ -44,7 +43,7 @@ async function start(): Promise<Host> {
   const userAgent = (await devTools.ask("Browser.getVersion")).userAgent.replace("Headless", "");
   clearTimeout(timer);
   send({ kind: "ready", identity: { version: browser.version(), userAgent } });
-  const network = networkOf(settings.network, { files: settings.logins as never, secrets: {} });
+  const network = tunnelNetworkOf(settings.network, { files: settings.logins as never, secrets: {} });
   return { browser, devTools, userAgent, guard: new TargetGuard(settings.guard), network, send };
 }
 

@@ -70,7 +70,7 @@ function factsOf({ code, requests, stderr, samples, files }) {
     code: [String(code)],
     requests: withoutIcons(requests),
     files: files.sort(),
-    logged: logged.filter(({ source }) => source === "console").map(({ msg }) => msg),
+    logged: withoutIcons(logged.filter(({ source }) => source === "console").map(({ msg }) => msg)),
     threw: logged.some(({ level, source }) => level === "error" && source !== "console") ? ["an error"] : [],
     metrics: withoutIcons(lines.filter((line) => !line.startsWith("browser_web_vital"))),
     vitals: withoutIcons(lines.filter((line) => line.startsWith("browser_web_vital"))),

@@ -11,8 +11,8 @@ import { load } from "./support.ts";
 
 const TYPES = fileURLToPath(new URL("../../../../node_modules/@types/k6", import.meta.url));
 
-/** `k6/options` has only types. A script that imports one of the others is refused. */
-const ABSENT = ["k6/browser", "k6/options"];
+/** `k6/options` has only types. */
+const ABSENT = ["k6/options"];
 
 const fileOf = (specifier) => join(TYPES, specifier.slice("k6".length), "index.d.ts");
 const declarationsOf = (specifier) => readFileSync(fileOf(specifier), "utf8").replace(/\/\*.*?\*\//gs, "");

@@ -19,9 +19,9 @@ let devices: object | undefined;
 /** A page fills the whole screen of a device in k6, whereas Playwright leaves room for the browser's bars. */
 function devicesOf(): object {
   const all = Object.entries((require("playwright-core") as typeof import("playwright-core")).devices);
-  const rows = all.map(([name, { defaultBrowserType: _, screen, ...device }]: [string, Record<string, unknown>]) => [
+  const rows = all.map(([name, device]) => [
     name,
-    { name, ...device, viewport: screen ?? device["viewport"] },
+    { name, ...device, viewport: Object(device).screen ?? device.viewport },
   ]);
   return Object.fromEntries(rows);
 }

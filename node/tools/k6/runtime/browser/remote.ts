@@ -25,12 +25,12 @@ function act({ link, address, state }: Inside, method: string, row: Row, args: u
   return remoteOf(row.gives, link, { id: address.id, steps: [...address.steps, [method, link.encode(args)]] });
 }
 
-/** It is not a plain object, so that it is sent as a whole. */
-class BrowserObject {}
+/** An object with this prototype is not plain, so it is sent as a whole. */
+const PROTOTYPE = {};
 
 /** As in k6, the methods are an object's own properties, and work without `this`. */
 export function remoteOf(kind: string, link: Link, address: Address): Remote {
-  const remote = new BrowserObject() as Remote;
+  const remote = Object.create(PROTOTYPE) as Remote;
   const inside = { link, address, state: {} };
   INSIDES.set(remote, inside);
   for (const [method, row] of Object.entries(API[kind]!))

@@ -25,11 +25,12 @@ const PICTURES_FOLDER = "loadswarm-screenshots";
 
 const visits = new Map<string, Visit>();
 const [toBrowser, fromBrowser] = [new BroadcastChannel(TO_BROWSER), new BroadcastChannel(FROM_BROWSER)];
+// oxlint-disable-next-line unicorn/require-post-message-target-origin -- A channel is no window.
 const post = (message: ToBrowser | FileToSave): void => toBrowser.postMessage(message);
-fromBrowser.onmessage = (event) => {
+fromBrowser.addEventListener("message", (event) => {
   const message = (event as { data: FromBrowser }).data;
   for (const visit of message.visit === null ? visits.values() : [visits.get(message.visit)]) visit?.take(message);
-};
+});
 let keptPictures = 0;
 
 type MetricMatch = { readonly url: RegExp | string; readonly method?: string };

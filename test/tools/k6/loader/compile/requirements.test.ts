@@ -86,7 +86,7 @@ it("lets each VU wrap the original of a standard method", async (t) => {
 
 describe("a module that agents lack", () => {
   const files = {
-    "main.js": `import { browser } from "k6/browser"; import { count, plain } from "./lib.js";
+    "main.js": `import { browser } from "k6/experimental/browser"; import { count, plain } from "./lib.js";
       export default () => log(plain()); export const db = () => count(); export const ui = () => browser.newPage();`,
     "lib.js": `\nimport sql from "k6/x/ledger"; const db = sql.open("x");
       export const count = () => db.query(); export const plain = () => 1;`,
@@ -105,8 +105,8 @@ describe("a module that agents lack", () => {
     assert.throws(() => checkExtensions(["default"]), /is an extension/);
   });
 
-  it("throws if it is the browser and is called", async () => {
-    const script = `import { browser } from "k6/browser"; export default () => browser.newPage();`;
-    assert.match((await run(await compile({ "main.js": script }))).error, /browser tests are not supported/);
+  it("throws if it is an earlier browser module and is called", async () => {
+    const script = `import { browser } from "k6/experimental/browser"; export default () => browser.newPage();`;
+    assert.match((await run(await compile({ "main.js": script }))).error, /Import k6\/browser instead/);
   });
 });

@@ -42,7 +42,7 @@ function translate(exported, variables = {}, flags = {}) {
 
 const STAGES = [{ duration: "1s", target: 2 }];
 const ONE = { a: { executor: "shared-iterations" } };
-const BROWSER = { ...ONE.a, options: { browser: { type: "chromium" } } };
+const FIREFOX = { ...ONE.a, options: { browser: { type: "firefox" } } };
 
 describe("the load of a script", () => {
   for (const [exported, variables, flags, expected] of [
@@ -111,11 +111,7 @@ describe("an error names its option", () => {
     [/^stages and duration cannot be used together/, { stages: STAGES, duration: "1s" }],
     [/^iterations must be at least/, { vus: 5, iterations: 2 }],
     [/^options.scenarios.a.exec is buys.*did you mean buy/, { scenarios: { a: { ...ONE.a, exec: "buys" } } }],
-    [
-      /^options.scenarios.ui.options.browser.*k6 run --scenario a,b`$/,
-      { scenarios: { ...ONE, ui: BROWSER, b: ONE.a, second: BROWSER } },
-    ],
-    [/^options.scenarios.ui.options.browser.*no scenario is left/, { scenarios: { ui: BROWSER } }],
+    [/^options.scenarios.ui.options.browser.type must be "chromium"/, { scenarios: { ui: FIREFOX } }],
     [/^options.scenarios.a.executor must be one of/, { scenarios: { a: { executor: "fast" } } }],
     [/^options.thresholds.nothing/, { thresholds: { nothing: ["count<1"] } }],
     [/^options.hosts\["a.test"\] must be an IP address/, { hosts: { "a.test": "b.test" } }],

@@ -23,7 +23,7 @@ test("--scenario keeps the named scenarios, and the thresholds that are not for 
   assert.match(options.warnings.join("\n"), /overrides duration\n.*scenario: b/);
 });
 
-test("--scenario says which scenarios and thresholds of a browser it leaves out", () => {
+test("--scenario says which thresholds of a browser it leaves out", () => {
   const ui = { ...b, options: { browser: { type: "chromium" } } };
   const selectors = ["browser_logins", "browser_web_vital_lcp{url:x}", "browser_http_req_failed"];
   const thresholds = Object.fromEntries(selectors.map((selector) => [selector, ["rate>0"]]));
@@ -31,7 +31,7 @@ test("--scenario says which scenarios and thresholds of a browser it leaves out"
   assert.deepEqual([options.scenarios, Object.keys(options.thresholds)], [{ a }, ["browser_logins"]]);
   assert.match(
     options.warnings.join("\n"),
-    /need a browser: ui\n.*: browser_web_vital_lcp\{url:x\}; browser_http_req_failed$/,
+    /no browser runs: browser_web_vital_lcp\{url:x\}; browser_http_req_failed$/,
   );
 });
 
