@@ -94,4 +94,3 @@ export function mapObjects(value: unknown, replace: (other: object) => unknown, 
 export type ToAgent = { readonly kind: "ready"; readonly identity: BrowserIdentity } | { readonly kind: "alive" };
 export type FromAgent = { readonly kind: "start"; readonly settings: BrowserSettings } | MemoryMessage;
 export type MemoryMessage = { readonly kind: "memory"; readonly freeBytes: number };
-

@@ -12,7 +12,15 @@ import { SupervisedProcess } from "../child/supervision.ts";
 import type { Mailbox } from "../mailbox/mailbox.ts";
 import type { BrowserIdentity, RunInputs } from "../resources.ts";
 import { launchSettingsOf } from "./chromium.ts";
-import type { BrowserSettings, FileToSave, FromAgent, FromBrowser, MemoryMessage, ToAgent, ToBrowser } from "./messages.ts";
+import type {
+  BrowserSettings,
+  FileToSave,
+  FromAgent,
+  FromBrowser,
+  MemoryMessage,
+  ToAgent,
+  ToBrowser,
+} from "./messages.ts";
 
 /** Chromium gets only these variables of the agent, none of which holds a secret. */
 const INHERITED =
@@ -90,7 +98,13 @@ export class RunBrowser {
     const names = Object.keys(plan.proxies ?? {}).map(loginFileOf);
     const logins = names.flatMap((name) => (name in files ? [[name, Buffer.from(files[name]!)]] : []));
     const { path, guard } = (this.#options = options);
-    this.#settings = { path, guard, network: plan, logins: Object.fromEntries(logins), ...launchSettingsOf(process.env) };
+    this.#settings = {
+      path,
+      guard,
+      network: plan,
+      logins: Object.fromEntries(logins),
+      ...launchSettingsOf(process.env),
+    };
   }
 
   start(): Promise<BrowserIdentity> {

@@ -19,7 +19,8 @@ export const k6: Tool = {
     hasRatesOfWholeRun: true,
     tagsTrafficByIteration: true,
   },
-  traitsOf: (options) => (browserScenarios(options).length > 0 ? { ...k6.traits, program: "browser", hasMessages: true } : null),
+  traitsOf: (options) =>
+    browserScenarios(options).length > 0 ? { ...k6.traits, program: "browser", hasMessages: true } : null,
   optionalProgram: "browser",
   findProgram: (named, env) =>
     (require("../../engine/browser/chromium.ts") as typeof import("../../engine/browser/chromium.ts")).findChromium(
