@@ -108,7 +108,7 @@ describe("loadswarm k6", () => {
   });
 
   it("prints a version that tools can read, and its help", async () => {
-    assert.match((await run("k6 version")).out, /^k6 v2\.3\.0 \(.*loadswarm/);
+    assert.match((await run("k6 version")).out, /^k6 v2\.4\.0 \(.*loadswarm/);
     assert.match((await run("k6 help run")).out, /--http-debug\[=full\][^]*--to URL/);
   });
 });

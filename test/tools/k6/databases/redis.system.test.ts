@@ -84,9 +84,9 @@ describe("k6's Redis client", { skip: !process.env.CI && (redisMissing ?? false)
       const clients = forms.map((options, i) => ({ options, calls: callsOf(10 * seed + i, 250) }));
       const { commands, results, bytes, bytesOfK6 } = await compared(seed, scriptOf(clients, urlOf(notes)));
       assert.ok(commands.length > 500 && results.length > 1000, `${commands.length} and ${results.length}`);
-      assert.equal(bytes[0], bytesOfK6[0]);
-      // The reply to HELLO has the number of the connection, which may have grown by a digit or two.
-      assert.ok(Math.abs(bytes[1] - bytesOfK6[1]) <= 10, `${bytes[1]} and ${bytesOfK6[1]}`);
+      // On each of its five connections k6 also names its Go library with CLIENT SETINFO, which has two short replies.
+      assert.equal(bytes[0], bytesOfK6[0] - 5 * 123);
+      assert.ok(Math.abs(bytesOfK6[1] - 5 * 60 - bytes[1]) <= 5 * 60, `${bytes[1]} and ${bytesOfK6[1]}`);
     });
 
   it("checks the name that it was given, if a cluster or a sentinel announces an address", async (t) => {

@@ -141,17 +141,21 @@ itNightly("a script with one preallocated VU spreads when it computes too much f
 });
 
 for (const [name, holdMs] of Object.entries({ uniform: "840 * draw", exponential: "-420 * Math.log(1 - draw)" }))
-  itNightly(`60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`, async (t) => {
-    await untilMembers(agents[0].apiUrl, 3, 60_000);
-    const file = arrivalScript(name, { rate: 100, duration: "40s", preAllocatedVUs: 60 }, holdMs);
-    const shared = target.newRun();
-    const [k6] = await Promise.all([
-      figuresOfK6(name, file),
-      loadswarm("publish", file, "--to", agents[0].apiUrl, ...shared.flags),
-    ]);
-    t.diagnostic(`k6: ${k6.iterations} iterations\nthree agents: ${figuresOf(shared.seen)}`);
-    assert.ok(k6.iterations - shared.seen.iterations <= 40);
-  });
+  itNightly(
+    `60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`,
+    { skip: recorded.skipOf(name) },
+    async (t) => {
+      await untilMembers(agents[0].apiUrl, 3, 60_000);
+      const file = arrivalScript(name, { rate: 100, duration: "40s", preAllocatedVUs: 60 }, holdMs);
+      const shared = target.newRun();
+      const [k6] = await Promise.all([
+        figuresOfK6(name, file),
+        loadswarm("publish", file, "--to", agents[0].apiUrl, ...shared.flags),
+      ]);
+      t.diagnostic(`k6: ${k6.iterations} iterations\nthree agents: ${figuresOf(shared.seen)}`);
+      assert.ok(k6.iterations - shared.seen.iterations <= 40);
+    },
+  );
 
 it("an agent warns before the start if a script's VUs will not fit its memory", async () => {
   const file = join(folder, "large.js");

@@ -112,3 +112,19 @@ for (const [what, chain, settings, requests, reason] of [
     assert.deepEqual([received, fetched.length], [0, requests]);
     assert.match(reasons, reason);
   });
+
+for (const [what, settings, code] of [
+  ["has the host only as its common name", {}, "1311"],
+  ["has expired", { isServer: true, fromMs: 1e12, untilMs: 1.1e12 }, "1000"],
+])
+  it(`a certificate that ${what} fails with k6's code`, async (t) => {
+    const { key, pem } = issued("localhost", { by: root, ...settings });
+    const options = { key: key.export({ type: "pkcs8", format: "pem" }), cert: pem };
+    const port = await listen(
+      t,
+      createSecureServer(options, (_, response) => response.end()),
+    );
+    using script = await load(`export default () => console.log(http.get("https://localhost:${port}/").error_code);`);
+    await script.iterate();
+    assert.equal(script.logs.at(-1), code);
+  });

@@ -77,6 +77,12 @@ it("timers run in the order in which they are due, also when they wait for a blo
   assert.deepEqual(logs, ["100 true"]);
 });
 
+it("the key of a data attribute has an initialism in capitals", async () => {
+  const logs = await logsOf(`import { parseHTML } from "k6/html";
+    export default () => console.log(parseHTML('<a data-user-id="1" data-id-card="2">').find("a").data());`);
+  assert.deepEqual(logs, ["{ userID: 1, idCard: 2 }"]);
+});
+
 const withSocket = (url: string, code: string) =>
   logsOf(`import { WebSocket } from "k6/websockets";
     export default () => {

@@ -74,7 +74,8 @@ export class Connection {
     const sentAtMs = Date.now();
     this.#ends = endsOf(this.#socket);
     const login = password === "" ? [] : ["auth", username || "default", password];
-    return this.#write([["hello", "2", ...login]]).then(([greeting]) => {
+    const name = clientName === "" ? [] : ["setname", clientName];
+    return this.#write([["hello", "2", ...login, ...name]]).then(([greeting]) => {
       this.latencyMs = Date.now() - sentAtMs;
       const commands: Command[] = [];
       // Servers before version 6 do not know HELLO.

@@ -218,8 +218,9 @@ class Socket {
     const { code, reason, error } = closure;
     if (error === null) this.#end(errorTextOf(closure), code, reason);
     else if (error === CLOSED_ABRUPTLY) this.#end(errorTextOf(closure), code, "unexpected EOF");
-    // After a reset or a malformed frame, k6 emits no error. It has no limit for the size of a message.
-    else this.#end(error.kind === "too_large" ? errorTextOf(closure) : null);
+    else if (error.kind === "too_large") this.#end(errorTextOf(closure), code);
+    // After a reset or a malformed frame, k6 emits no error.
+    else this.#end(null);
   }
 
   #open(): void {
