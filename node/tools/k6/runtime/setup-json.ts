@@ -51,7 +51,6 @@ export class SetupJson {
     // k6 never calls `toJSON`. But a response, a Buffer or an id of a package for Node has its content nowhere else.
     const { toJSON } = value as { toJSON?: unknown };
     if (this.#isForeign(toJSON) || JSON.isRawJSON(value)) return JSON.stringify(value) ?? "null";
-    if (types.isTypedArray(value) && value.buffer.byteLength === 0) return "null";
     if (types.isUint8Array(value) || types.isUint8ClampedArray(value))
       return `"${Buffer.from(value).toString("base64")}"`;
     // Go writes the shortest digits that give the same 32 bits.

@@ -64,7 +64,7 @@ export function scriptOf(clients: readonly { options: unknown; calls: string[] }
   return `import redis from "k6/x/redis";
     const parts = [${parts}];
     const out = new redis.Client(${JSON.stringify(resultsUrl)});
-    const shown = (call, value) => /^smembers/.test(call) ? [...value].sort() : /^hgetall/.test(call) ? Object.entries(value).sort() : value;
+    const shown = (call, value) => /^(smembers|hkeys|hvals|sendCommand."hgetall)/.test(call) ? [...value].sort() : /^hgetall/.test(call) ? Object.entries(value).sort() : value;
     const withoutPort = (text) => text.replace(/:\\d+->/, "->");
     export default async function () {
       const results = [];
