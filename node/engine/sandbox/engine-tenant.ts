@@ -38,9 +38,9 @@ export class EngineTenant implements Tenant {
     this.#settings = settings;
     this.#host = host;
     shrinkHeapRegularly();
-    new BroadcastChannel(TO_BROWSER).addEventListener("message", ({ data }) =>
-      host.send({ kind: "browser", message: data as ToBrowser }),
-    );
+    const toBrowser = new BroadcastChannel(TO_BROWSER);
+    toBrowser.addEventListener("message", ({ data }) => host.send({ kind: "browser", message: data as ToBrowser }));
+    for (const channel of [toBrowser, this.#fromBrowser]) channel.unref();
     this.#clock = new SharedClock(settings.clockBaseMs);
     this.#engine = new ThreadEngine({
       ...settings,
