@@ -86,7 +86,8 @@ export class DevTools implements ConnectOverCDPTransport {
       this.#sessions.get(params.sessionId)?.watcher.traffic.endSession(params.sessionId);
       this.#sessions.delete(params.sessionId);
     } else if (method !== undefined) this.#sessions.get(sessionId)?.watcher.traffic.take(sessionId, method, params);
-    if (params?.name === BINDING) return;
+    // As in k6, the event `console` has only what the page has logged, and not Chromium's own remarks.
+    if (params?.name === BINDING || method === "Log.entryAdded") return;
     // Playwright expects the promises of one message to have run before the next arrives.
     setImmediate(() => this.onmessage?.(message));
   }

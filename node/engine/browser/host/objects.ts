@@ -25,6 +25,8 @@ const SIGNS = Object.entries({
 /** The states of these change by themselves, so each message brings them. */
 const CHANGING = ["Browser", "BrowserContext", "Page", "Frame"];
 
+const VALUES = [Date, Error, RegExp, Uint8Array];
+
 const kindOf = (object: object): string | undefined => SIGNS.find(([, method]) => method in object)?.[0];
 
 export class Objects {
@@ -45,7 +47,9 @@ export class Objects {
   encode(value: unknown): unknown {
     return mapObjects(value, (object) => {
       const kind = kindOf(object);
-      if (kind === undefined) return object instanceof URL ? object.href : object;
+      if (object instanceof URL) return object.href;
+      // Playwright's other objects, such as the one that undoes `addInitScript`, are not part of k6's API.
+      if (kind === undefined) return VALUES.some((type) => object instanceof type) ? object : undefined;
       this.#unsent.add(object);
       if (CHANGING.includes(kind)) this.#changing.add(object);
       return marked(

@@ -80,7 +80,8 @@ export class Traffic {
     const [name = "", value, rating = "", url = ""] = payload.toString().split(" ");
     const vitals = this.#vitals.getOrInsertComputed(session, () => new Map());
     const isValid = VITALS.includes(name) && RATINGS.includes(rating) && Number.isFinite(Number(value));
-    if (isValid && vitals.size < MAX_VITALS)
+    // What a script has put into an empty page says nothing about the target, and k6 does not measure it.
+    if (isValid && url !== "about:blank" && vitals.size < MAX_VITALS)
       vitals.set(name + url, { metric: `browser_web_vital_${name}`, value: Number(value), url, tags: { rating } });
   }
 

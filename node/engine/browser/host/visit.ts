@@ -119,7 +119,7 @@ export class Visit implements Helpers {
   }
 
   async closePages(pages: readonly Page[]): Promise<void> {
-    const hidden = pages.flatMap((page) => (page.url() === "about:blank" ? [] : page.evaluate(HIDE_SCRIPT)));
+    const hidden = pages.map((page) => page.evaluate(HIDE_SCRIPT));
     await Promise.race([Promise.allSettled(hidden), sleep(LAST_WORDS_MS)]);
     await Promise.all(pages.map((page) => page.close()));
   }

@@ -56,6 +56,17 @@ async function runAll() {
 
 const objectsIn = (lines) => lines.split("\n").flatMap((line) => (line.startsWith('{"') ? [JSON.parse(line)] : []));
 
+/** k6 lists the entries of a map in any order. */
+function comparable(logged) {
+  const timeless = logged.replace(/\w+, [\w :]+ GMT/g, "a date");
+  return timeless.includes('{"')
+    ? timeless
+        .split(/[,{}[\]]/)
+        .sort()
+        .join()
+    : timeless;
+}
+
 /** Returns what must be equal, as lists of lines. An icon's request races with the end of its page, so it is left out. */
 function factsOf({ code, requests, stderr, samples, files }) {
   const logged = objectsIn(stderr);
@@ -69,9 +80,10 @@ function factsOf({ code, requests, stderr, samples, files }) {
   return {
     code: [String(code)],
     requests: withoutIcons(requests),
-    files: files.sort(),
-    logged: withoutIcons(logged.filter(({ source }) => source === "console").map(({ msg }) => msg)),
-    threw: logged.some(({ level, source }) => level === "error" && source !== "console") ? ["an error"] : [],
+    files: files.filter((file) => !file.startsWith("loadswarm-screenshots")).sort(),
+    logged: withoutIcons(logged.filter(({ source }) => source === "console").map(({ msg }) => comparable(msg))),
+    threw:
+      code === 0 && logged.some(({ level, source }) => level === "error" && source !== "console") ? ["an error"] : [],
     metrics: withoutIcons(lines.filter((line) => !line.startsWith("browser_web_vital"))),
     vitals: withoutIcons(lines.filter((line) => line.startsWith("browser_web_vital"))),
   };
@@ -83,7 +95,7 @@ function without(lines, others) {
 }
 
 function compare() {
-  const counts = { agree: 0, differ: 0, cut: 0 };
+  const counts = { agree: 0, "agree but for racing vitals": 0, differ: 0, cut: 0 };
   for (const name of names) {
     const runs = ["k6", "loadswarm"].map((tool) => JSON.parse(read(resultOf(name, tool)) || "null"));
     if (runs.includes(null)) continue;
@@ -92,9 +104,13 @@ function compare() {
       ...without(theirs[kind], ours[kind]).map((line) => `  ${kind}, only k6: ${line.slice(0, 200)}`),
       ...without(ours[kind], theirs[kind]).map((line) => `  ${kind}, only loadswarm: ${line.slice(0, 200)}`),
     ]);
-    const verdict = runs[0].isCut ? "cut" : differences.length === 0 ? "agree" : "differ";
+    // k6 loses the vitals of a page that closes before they are reported, and may time its own closing key press as INP.
+    const isRace = (line) => /^ {2}vitals, (?:only loadswarm|only k6: browser_web_vital_inp)/.test(line);
+    const agreement = differences.length === 0 ? "agree" : "agree but for racing vitals";
+    const verdict = runs[0].isCut ? "cut" : differences.every(isRace) ? agreement : "differ";
     counts[verdict]++;
-    if (verdict === "differ") console.log([name, ...differences.slice(0, 8)].join("\n"));
+    if (verdict === "differ")
+      console.log([name, ...differences.filter((line) => !isRace(line)).slice(0, 8)].join("\n"));
   }
   console.log(counts);
 }
