@@ -3,6 +3,7 @@
 import { follower } from "../../../cli/follow/follow.ts";
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
+import { warn } from "../../../cli/warnings.ts";
 import { outputsOf, REMOTE_WRITE } from "../../../outputs/samples/table.ts";
 import { pointingToK6 } from "./pointer.ts";
 import { remoteWriteOf } from "./remote-write.ts";
@@ -27,7 +28,12 @@ export const hooks: CommandHooks = {
     return afterScriptRun(loaded, summary, { ...values, "allow-target": allowed }, io, data);
   },
 
-  async follow(loaded, { out, pushesK6Series }, given, io) {
+  async follow(loaded, { out, pushesK6Series, swarm }, given, io) {
+    const own = Object.keys(io.env).filter((name) =>
+      /^K6_BROWSER_(ARGS|IGNORE_DEFAULT_ARGS|HEADLESS|TIMEOUT|WS_URL)$/.test(name),
+    );
+    if (loaded.plan.program === "browser" && "members" in swarm && own.length > 0)
+      warn(`each agent starts its browser with its own variables, so these have no effect: ${own.join(", ")}`, io);
     const options = loaded.plan.hasMessages ? (await import("./screenshots.ts")).withScreenshots(given, io) : given;
     const named = outputsOf(out, io.env).filter(({ kind }) => pushesK6Series || kind !== REMOTE_WRITE);
     if (named.length === 0) return { loaded, ...(await follower(options, io)) };

@@ -67,8 +67,7 @@ export function newScript(file: string, given: PeerArguments["given"]): string {
 
 function ownTemplate(path: string, file: string): string {
   const hint = "Give minimal, protocol, or the path of a file such as ./template.js.";
-  if (path === "browser")
-    throw new CommandLineError("the template browser is not available: agents have no browser", hint);
+  if (path === "browser") throw new CommandLineError("the template browser is not built in", hint);
   let text: string;
   try {
     text = readFileSync(path, "utf8").replace(/\{\{\s*\.ScriptName\s*\}\}/g, () => basename(file));

@@ -31,6 +31,7 @@ import { failureRatesIn } from "./failure-rates.ts";
 import type { InitOutput } from "./init-job.ts";
 import { initialise } from "./initialise.ts";
 import { OpenedFiles } from "./opened-files.ts";
+import { checkBrowserUse } from "./options/browser.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
 import { type LoadFlags, takeLoadFlags } from "./options/load-flags.ts";
@@ -97,6 +98,7 @@ export async function loadScript(
     const others = Object.entries(rest).filter(([option]) => option !== distribution?.option);
     const { flags: k6Flags, loadFlags } = takeLoadFlags(sources.flags, own);
     const options = combineOptions({ ...sources, flags: k6Flags, exported: Object.fromEntries(others) }, warnOf);
+    checkBrowserUse(bundle, options, warnOf);
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays(

@@ -90,6 +90,9 @@ export const ASYNC_MARK = "/*async*/";
 /** If a bundle has `uncompiled`, this comment in each function gives the function's range in it. */
 export const SOURCE_MARK = /\/\*source (\d+) (\d+)\*\//;
 
+/** The stub of `k6/experimental/browser` throws an error that ends with this text. */
+export const REMOVED_BROWSER = "was removed from k6. Import k6/browser instead, and await its methods.";
+
 const NO_TOKEN = {};
 
 /**

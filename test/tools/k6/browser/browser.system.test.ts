@@ -159,6 +159,8 @@ describe("k6/browser", { skip: WITHOUT_CHROMIUM }, () => {
       assert.equal(code, 104, stderr);
       assert.match(stderr, expected);
     }
+    using old = folderWith(scriptOf("").replace("k6/browser", "k6/experimental/browser"));
+    assert.match((await old.run("run script.js")).stderr, /scenarios\.ui uses a browser module that was removed/);
     assert.equal(site.connections, 0);
   });
 });

@@ -2,6 +2,7 @@
 
 import type { AnyNode } from "acorn";
 import { isModuleKey, isPackageKey } from "../../../../engine/javascript/package-bundle.ts";
+import { REMOVED_BROWSER } from "../../runtime/contract.ts";
 import { absenceOf } from "../../runtime/modules.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
@@ -114,7 +115,7 @@ export class ModuleRewriter {
   #standIn(specifier: string, absence = absenceOf(specifier)): string | undefined {
     if (absence === undefined) return undefined;
     const name = `${this.#options.prefix}${absence}`;
-    const message = quote(`${specifier} was removed from k6. Import k6/browser instead, and await its methods.`);
+    const message = quote(`${specifier} ${REMOVED_BROWSER}`);
     const use = absence === "browser" ? `() => { throw new Error(${message}); }` : `() => ${name}`;
     const get = `(_, key) => key === Symbol.toPrimitive ? () => "" : typeof key === "symbol" || key === "then" ? void 0 : ${name}`;
     this.#declarations.add(

@@ -34,6 +34,8 @@ export function browserModule(vu: Vu): object {
       throw new Error(
         'There is no browser here. Only a scenario with options: { browser: { type: "chromium" } } has one.',
       );
+    if (script.source.resources.browser === undefined)
+      throw new Error("This command starts no browser. To watch one, use `K6_BROWSER_HEADLESS=false loadswarm run`.");
   };
   const ofVisit = (method: string) => (options: unknown) => {
     check();
