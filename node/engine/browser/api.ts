@@ -15,6 +15,7 @@ export interface Helpers {
   command(page: Page, method: string, params: object): Promise<unknown>;
   /** Gives the names of headers the case in which they were sent, as k6 does. */
   asWritten(headers: Record<string, string>, side: "request" | "response"): Record<string, string>;
+  readonly traffic: { readonly headersByUrl: ReadonlyMap<string, object> };
   /** The browser itself sees only the proxy. */
   addressOf(url: string): { ipAddress: string; port: number } | null;
   explain(error: string, url?: string): string;
@@ -266,8 +267,11 @@ export const API: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
     resourceType: state<Request>(
       (request) => RESOURCE_TYPES.split(" ").find((type) => type.toLowerCase() === request.resourceType()) ?? "Other",
     ),
-    size: state<Request>((request) => ({
-      headers: headerBytes(request.headers(), `${request.method()} ${new URL(request.url()).pathname} HTTP/1.1`),
+    size: state<Request>((request, _, { traffic }) => ({
+      headers: headerBytes(
+        traffic.headersByUrl.get(request.url()) ?? request.headers(),
+        `${request.method()} ${new URL(request.url()).pathname} HTTP/1.1`,
+      ),
       body: request.postDataBuffer()?.length ?? 0,
     })),
   },

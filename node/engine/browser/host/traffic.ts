@@ -24,6 +24,8 @@ interface Open {
 
 export class Traffic {
   readonly writtenNames = { request: new Map<string, string>(), response: new Map<string, string>() };
+  /** For each URL, the headers that its latest request was really sent with. */
+  readonly headersByUrl = new Map<string, object>();
   readonly #record: (samples: Sample[]) => void;
   readonly #open = new Map<string, Open>();
   /** The headers as they were really sent. They may be reported before their request. */
@@ -90,6 +92,8 @@ export class Traffic {
   }
 
   #noteResponse(open: Open, response: Params, timestamp: number): void {
+    const sent = this.#sentHeaders.get(open.sent.requestId);
+    if (sent !== undefined) this.headersByUrl.set(response.url, sent);
     open.response = response;
     open.respondedAt = timestamp;
     this.#noteNames("response", response.headers);

@@ -16,6 +16,8 @@ export interface Bundle {
   readonly usesProcess?: true;
   /** Set if the script imports `k6/browser`, which sends functions to a page as they were before they were compiled. */
   readonly uncompiled?: string;
+  /** Set if it also names `devices`. Their table comes from Playwright, which cannot load in a sandbox. */
+  readonly devices?: object;
 }
 
 /** Everything that one VU's script can access, apart from the standard objects of JavaScript. */

@@ -33,6 +33,7 @@ const tour = (url) => `
   await page.route(/mock/, (route) => route.fulfill({ body: "mocked" }));
   seen.push(await page.evaluate(() => fetch("/mock").then((r) => r.text())));
   await page.waitForTimeout(500);
+  seen.push(devices["iPhone X"].viewport.width);
   console.log("SEEN " + JSON.stringify(seen));`;
 
 const SEEN = [
@@ -50,6 +51,7 @@ const SEEN = [
   true,
   404,
   "mocked",
+  375,
 ];
 const TAGS =
   "from_cache from_prefetch_cache from_service_worker group method name proto resource_type scenario status url";

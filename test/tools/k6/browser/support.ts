@@ -31,7 +31,7 @@ export async function startSite(pages = {}, host = "127.0.0.1") {
 
 /** Returns a script whose one VU runs `body` with a new `page`. */
 export const scriptOf = (body, iterations = 1) => `
-  import { browser } from "k6/browser";
+  import { browser, devices } from "k6/browser";
   export const options = { scenarios: { ui: { executor: "shared-iterations", iterations: ${iterations}, ${WITH_BROWSER} } } };
   export default async function () {
     const page = await browser.newPage();

@@ -1,7 +1,7 @@
 // Runs a script with a browser and with HTTP on three agents, through a kill and a stop. The site's log is the judge.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { after, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { orElse } from "../../../../node/common/or-else.ts";
@@ -36,12 +36,13 @@ const browsersIn = (folder) =>
     orElse(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"), "").includes(`=${folder}/`),
   );
 
-it("moves a killed agent's browser VUs, and ends all pages with the stop", { skip: WITHOUT_CHROMIUM }, async () => {
+it("moves a killed agent's browser VUs, and ends all pages with the stop", { skip: WITHOUT_CHROMIUM }, async (t) => {
   using site = await startSite({ "/": POLLING });
   using folder = folderWith(hybrid(site.url));
-  using temporary = folderWith("");
+  const temporaryOf = (name) => `${folder.path}/${name}`;
   const start = (name, join) => {
-    const env = { ...process.env, ...PRIVATE_FOLDERS, TMPDIR: name === "c" ? temporary.path : folder.path };
+    mkdirSync(temporaryOf(name));
+    const env = { ...process.env, ...PRIVATE_FOLDERS, TMPDIR: temporaryOf(name) };
     return processes.start({
       env,
       name,
@@ -50,29 +51,37 @@ it("moves a killed agent's browser VUs, and ends all pages with the stop", { ski
     });
   };
   const a = await start("a", []);
-  const [, c] = await Promise.all(["b", "c"].map((name) => start(name, [a.listen])));
+  const [b, c] = await Promise.all(["b", "c"].map((name) => start(name, [a.listen])));
   await until(
     "three members",
     async () => (await (await fetch(`${a.apiUrl}/api/v1/members`)).json()).members.length === 3,
   );
   const command = folder.run(`k6 run --to ${a.apiUrl} script.js`);
+  t.after(
+    () =>
+      t.passed ||
+      t.diagnostic(
+        site
+          .paths()
+          .filter((path) => !/poll|api/.test(path))
+          .join(" "),
+      ),
+  );
   const since = (atMs, pattern) => site.log.filter((one) => one.atMs > atMs && pattern.test(one.path));
   const vusOf = (requests) => new Set(requests.map(({ path }) => /vu=(\d+)/.exec(path)[1]));
-  await until(
-    "a page on each agent",
-    () => [..."abc"].every((name) => since(0, RegExp(`ready.*on=${name}`)).length > 0),
-    120_000,
-  );
-  const [vus, moved] = [vusOf(since(0, /^\/\?/)), vusOf(since(0, /on=c/))];
-  assert.equal(vus.size, 3);
-  assert.notDeepEqual(browsersIn(temporary.path), []);
+  await until("three pages", () => vusOf(since(0, /ready/)).size === 3, 120_000);
+  const on = (name) => RegExp(`on=${name}`);
+  const victim = [b, c].find(({ name }) => since(0, on(name)).length > 0);
+  const [vus, moved] = [vusOf(since(0, /ready/)), vusOf(since(0, on(victim.name)))];
+  assert.notDeepEqual(browsersIn(temporaryOf(victim.name)), []);
 
   const killedAtMs = performance.now();
-  c.kill();
-  await until("the killed agent's Chromium has ended", () => browsersIn(temporary.path).length === 0);
-  await until("the takeover", () => moved.isSubsetOf(vusOf(since(killedAtMs, /poll.*on=[ab]/))), 120_000);
-  const takenAtMs = since(killedAtMs, /on=[ab]/).find((one) => moved.isSupersetOf(vusOf([one]))).atMs;
-  assert.deepEqual(since(takenAtMs, /on=c/), [], "a VU ran on two agents at once");
+  victim.kill();
+  await until("the killed agent's Chromium has ended", () => browsersIn(temporaryOf(victim.name)).length === 0);
+  const readyElsewhere = () => since(killedAtMs, RegExp(`ready.*on=[^${victim.name}]`));
+  await until("the takeover", () => moved.isSubsetOf(vusOf(readyElsewhere())), 120_000);
+  const takenAtMs = since(killedAtMs, on(`[^${victim.name}]`)).find((one) => moved.isSupersetOf(vusOf([one]))).atMs;
+  assert.deepEqual(since(takenAtMs, on(victim.name)), [], "a VU ran on two agents at once");
   await until("all VUs send", () => vusOf(since(takenAtMs, /poll|api/)).size === 6);
   assert.deepEqual(vusOf(since(0, /poll/)), vus);
 
@@ -83,7 +92,7 @@ it("moves a killed agent's browser VUs, and ends all pages with the stop", { ski
   assert.deepEqual(since(endedAtMs, /^/), []);
   await until("all Chromiums have ended", () => browsersIn(folder.path).length === 0);
   assert.match(stdout, /browser_http_req_duration/, stderr);
-  assert.ok(folder.has("on-a.png") && folder.has("on-b.png"), stderr);
+  for (const { path } of readyElsewhere()) assert.ok(folder.has(`on-${path.at(-1)}.png`), stderr);
 });
 
 it("names an agent without --browser before any load", async () => {

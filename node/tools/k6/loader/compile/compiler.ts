@@ -45,7 +45,7 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
       modules,
       ...(packages && { packages }),
       ...(usesProcess && { usesProcess }),
-      ...(modules.includes("k6/browser") && { uncompiled: bundled.code }),
+      ...(modules.includes("k6/browser") && (await partsForBrowser(bundled.code))),
     },
     files,
     manifests,
@@ -71,4 +71,14 @@ async function inLittleMemory<T>(work: () => T): Promise<T> {
   const result = withOneCollection(work);
   shrinkHeap();
   return result;
+}
+
+async function partsForBrowser(uncompiled: string): Promise<Pick<Bundle, "uncompiled" | "devices">> {
+  if (!/\bdevices\b/.test(uncompiled)) return { uncompiled };
+  // A page fills the whole screen of a device in k6, whereas Playwright leaves room for the browser's bars.
+  const rows = Object.entries((await import("playwright-core")).devices).map(([name, device]) => [
+    name,
+    { name, ...device, viewport: Object(device).screen ?? device.viewport },
+  ]);
+  return { uncompiled, devices: Object.fromEntries(rows) };
 }

@@ -14,18 +14,6 @@ const NETWORK_PROFILES = {
   "Fast 3G": { latency: 562.5, download: 180_000, upload: 84_375 },
 };
 
-let devices: object | undefined;
-
-/** A page fills the whole screen of a device in k6, whereas Playwright leaves room for the browser's bars. */
-function devicesOf(): object {
-  const all = Object.entries((require("playwright-core") as typeof import("playwright-core")).devices);
-  const rows = all.map(([name, device]) => [
-    name,
-    { name, ...device, viewport: Object(device).screen ?? device.viewport },
-  ]);
-  return Object.fromEntries(rows);
-}
-
 export function browserModule(vu: Vu): object {
   const { script } = vu;
   for (const [name, metric] of BROWSER_METRICS) script.metrics.set(name, metric);
@@ -58,7 +46,7 @@ export function browserModule(vu: Vu): object {
       connectOverCDP: () =>
         Promise.reject(new Error("connectOverCDP is not supported, because no allow-list would cover that browser.")),
     },
-    devices: script.mentions("devices") ? structuredClone((devices ??= devicesOf())) : {},
+    devices: structuredClone(script.source.bundle.devices ?? {}),
     networkProfiles: structuredClone(NETWORK_PROFILES),
   };
 }
