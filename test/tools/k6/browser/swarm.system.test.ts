@@ -85,7 +85,7 @@ it("moves a killed agent's browser VUs, and ends all pages with the stop", { ski
   await until("all VUs send", () => vusOf(since(takenAtMs, /poll|api/)).size === 6);
   assert.deepEqual(vusOf(since(0, /poll/)), vus);
 
-  assert.equal((await loadswarm("stop", "--to", a.apiUrl)).code, 0);
+  assert.equal((await loadswarm("stop", "--all", "--to", a.apiUrl)).code, 0);
   const { stdout, stderr } = await command;
   const endedAtMs = performance.now();
   await sleep(1500);
