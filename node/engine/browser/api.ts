@@ -277,7 +277,10 @@ export const API: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
   },
   Response: {
     ...MESSAGE,
-    ...calls("body headerValues json securityDetails text"),
+    ...calls("body headerValues json text"),
+    securityDetails: call<Response>((response) =>
+      response.url().startsWith("https:") ? response.securityDetails() : null,
+    ),
     ...states("ok request status statusText url"),
     frame,
     headers: state<Response>((response, _, { asWritten }) => asWritten(response.headers(), "response")),

@@ -59,9 +59,9 @@ const objectsIn = (lines) => lines.split("\n").flatMap((line) => (line.startsWit
 /** k6 lists the entries of a map in any order. */
 function comparable(logged) {
   const timeless = logged.replace(/\w+, [\w :]+ GMT/g, "a date");
-  return timeless.includes('{"')
+  return /\{"|\[object Function/.test(timeless)
     ? timeless
-        .split(/[,{}[\]]/)
+        .split(/[\s,{}[\]]+/)
         .sort()
         .join()
     : timeless;
