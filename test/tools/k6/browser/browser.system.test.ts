@@ -112,8 +112,11 @@ describe("k6/browser", { skip: WITHOUT_CHROMIUM }, () => {
           () => page.evaluate((url) => fetch(url), "file://" + file), () => page.evaluate(() => fetch("/own"))];
         for (const attempt of attempts) try { await attempt(); console.log("DONE " + attempt); } catch { console.log("REFUSED"); }`),
     );
+    // Without this flag, WebRTC would leave loopback alone anyway.
+    const env = { K6_BROWSER_ARGS: "allow-loopback-in-peer-connection" };
     const { code, stdout, stderr } = await folder.run(
       `k6 run --allow-target 127.0.0.1 -e FOLDER=${folder.path} script.js`,
+      env,
     );
     assert.equal(code, 0, stdout + stderr);
     assert.equal(other.connections, 0);
