@@ -2,6 +2,7 @@
 # docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=true -t loadswarm:0.11.0 .
 # With Python and Locust: add --target locust, and tag the image loadswarm-locust.
 # With Java and JMeter: add --target jmeter, and tag the image loadswarm-jmeter.
+# With Chromium: add --target browser, and tag the image loadswarm-browser.
 # Without a Docker daemon: npm run -s image -- --out loadswarm.tar
 
 ARG NODE=26-slim
@@ -87,6 +88,15 @@ COPY --from=java /opt/jmeter /opt/jmeter
 ENV LOADSWARM_JMETER=/opt/jmeter JAVA_HOME=/opt/java/openjdk PATH=/opt/java/openjdk/bin:${PATH}
 COPY --from=build /app /app
 
-# The last stage is the default target, which has neither Python nor Java.
+FROM base AS browser
+USER 0:0
+# These fonts have the sizes of Arial, Times and Courier, so pages keep their layout.
+RUN apt-get update && apt-get install -y --no-install-recommends chromium fonts-liberation && rm -rf /var/lib/apt/lists/*
+# Chromium's sandbox needs user namespaces, which the default seccomp profile of a container forbids.
+ENV LOADSWARM_BROWSER=/usr/bin/chromium K6_BROWSER_ARGS=no-sandbox
+USER 65532:65532
+COPY --from=build /app /app
+
+# The last stage is the default target, which has no Python, Java or Chromium.
 FROM base AS loadswarm
 COPY --from=build /app /app

@@ -49,7 +49,7 @@ jobs:
           LAPTOP_RESULT: ${{ needs.laptop.result }}
       - name: Build and test the images
         run: |
-          for target in loadswarm locust jmeter; do
+          for target in loadswarm locust jmeter browser; do
             docker buildx build --platform linux/amd64,linux/arm64 --sbom=true --provenance=mode=max --target "$target" \
               --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
               --tag "localhost:5000/$target" --push .
@@ -60,7 +60,7 @@ jobs:
       - name: Push the tested images
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          for target in loadswarm locust jmeter; do
+          for target in loadswarm locust jmeter browser; do
             suffix=""
             [ "$target" = loadswarm ] || suffix="-$target"
             docker buildx imagetools create --tag "$IMAGE$suffix:$VERSION" "localhost:5000/$target"

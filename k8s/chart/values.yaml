@@ -126,6 +126,15 @@ jmeter:
   digest: ""
   home: /opt/jmeter
 
+# With this, agents have Chromium and run the scripts with k6/browser that operators have signed. The usual memory then
+# grows by 512Mi, and by 256Mi for each core.
+browser:
+  enabled: false
+  # This replaces image.repository. It is the Dockerfile's target "browser", or an image that adds your fonts to it.
+  repository: loadswarm-browser
+  digest: ""
+  path: /usr/bin/chromium
+
 # With this, agents run the k6 scripts that operators have signed.
 allowScripts: false
 

@@ -59,6 +59,12 @@ export function connectionsWithin(files: number, threads: number, hasMesh: boole
   return files - reserved - PROCESS_FILES - THREAD_FILES * threads;
 }
 
+/** A browser VU is assumed to need a core. With more of them, pages wait for the CPU, and their vitals are too high. */
+export const BROWSER_VUS_PER_CORE = 1;
+
+/** Returns what Chromium and its driver add to an agent's memory. A small page needs half of a VU's part. */
+export const browserMemoryMiB = (vus: number): number => (vus > 0 ? 512 + 256 * Math.ceil(vus) : 0);
+
 /** Returns the memory that a pod gets by default. Each further core has room for its thread and 1,000 VUs with TLS. */
 export function defaultMemoryMiB(cores: number): number {
   return 768 + 128 * Math.max(2, Math.ceil(cores));

@@ -13,7 +13,7 @@ export { OPTIONS as K6_OPTIONS } from "./k6/plan/option-table.ts";
 /** These flags send what the text of a test does not show. Every tool that runs code takes them. */
 export const INCLUDES = [locust.INCLUDE, locust.INCLUDE_ENV] as const;
 
-const WITH_PROGRAM = [locust, jmeter] as const;
+const WITH_PROGRAM = [locust, jmeter, k6] as const;
 type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUTS"];
 
 /**
@@ -23,21 +23,18 @@ type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUT
  */
 export const PROGRAMS = WITH_PROGRAM.map(({ PROGRAM }) => PROGRAM);
 
-/** These are all programs that an agent can be given. No image has a browser. */
-export const AGENT_PROGRAMS = [...PROGRAMS, k6.PROGRAM];
-
 /** The flags for tests that another program runs. Every command that loads a test accepts them. */
 export const PROGRAM_INPUTS = [
-  ...AGENT_PROGRAMS.map(({ option }) => option),
+  ...PROGRAMS.map(({ option }) => option),
   ...INCLUDES,
   locust.MASTER_KIND,
   ...WITH_PROGRAM.flatMap((tool): readonly Inputs[number][] => ("INPUTS" in tool ? tool.INPUTS : [])),
 ] as const;
 
-export type NamedPrograms = { readonly [P in (typeof AGENT_PROGRAMS)[number] as P["option"]["name"]]?: string | null };
+export type NamedPrograms = { readonly [P in (typeof PROGRAMS)[number] as P["option"]["name"]]?: string | null };
 
 /** Picks the paths of the programs from a command's option values. A program that was not given is null. */
 export function programsIn(values: NamedPrograms): Required<NamedPrograms> {
-  const entries = AGENT_PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
+  const entries = PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
   return Object.fromEntries(entries) as Required<NamedPrograms>;
 }

@@ -221,6 +221,27 @@ describe("the Helm chart", { skip }, () => {
     assert.equal(configOf(actual)["LOADSWARM_PYTHON"], /LOADSWARM_PYTHON=(\S+)/.exec(dockerfile)![1]);
   });
 
+  it("gives the agents the image, the Chromium and the memory that `up --browser` gives them", async () => {
+    const path = /LOADSWARM_BROWSER=(\S+)/.exec(readFileSync(join(K8S, "../Dockerfile"), "utf8"))![1];
+    for (const [cpu, memory] of [
+      [1, "1792Mi"],
+      [2, "2048Mi"],
+      [4, "2816Mi"],
+    ]) {
+      const made = objectsOf((await runCli(["up", "k8s://a", "--browser", "--cpu", `${cpu}`, "--dry-run"])).out);
+      for (const objects of [made, templated({ browser: { enabled: true }, resources: { cpu } })]) {
+        assert.match(agentOf(objects)["image"], /^loadswarm-browser:/);
+        assert.equal(agentOf(objects)["resources"].limits.memory.replace("2Gi", "2048Mi"), memory);
+        const { LOADSWARM_BROWSER, LOADSWARM_ALLOW_SCRIPTS } = configOf(objects);
+        assert.deepEqual([LOADSWARM_BROWSER, LOADSWARM_ALLOW_SCRIPTS], [path, "true"]);
+      }
+    }
+    assert.throws(
+      () => templated({ browser: { enabled: true }, locust: { enabled: true } }),
+      /one image that has both/,
+    );
+  });
+
   it("gives the agents the image and the JMeter that `up --jmeter` gives them", async () => {
     const made = objectsOf((await runCli(["up", "k8s://loadswarm", "--jmeter", "--dry-run"])).out);
     const home = /LOADSWARM_JMETER=(\S+)/.exec(readFileSync(join(K8S, "../Dockerfile"), "utf8"))![1];
@@ -387,7 +408,7 @@ describe("the Helm chart", { skip }, () => {
 
   it("renders the same without the values that earlier releases lack, as in an upgrade with --reuse-values", () => {
     const added =
-      `image.digest locust.digest jmeter imagePullSecrets commonLabels commonAnnotations affinity env envFrom
+      `image.digest locust.digest jmeter browser imagePullSecrets commonLabels commonAnnotations affinity env envFrom
       extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext grafana`.split(/\s+/);
     assert.deepEqual(templated(Object.fromEntries(added.map((name) => [name, null]))), templated());
   });

@@ -22,6 +22,7 @@ const SYSTEM_GROUPS = {
 /** A nightly file belongs to the first group that matches its path. Divide a group before it takes 30 minutes. */
 const NIGHTLY_GROUPS = {
   "cluster-one-test": /^test\/kubernetes\/one-test/,
+  "cluster-browser": /^test\/kubernetes\/browser/,
   "cluster-installers": /^test\/kubernetes\/installers/,
   // Only a special runner has a cluster, so these groups hold no file that can do without one.
   cluster: /^test\/(kubernetes\/(?!many-nodes)|tools\/jmeter\/image)/,

@@ -13,9 +13,10 @@
 {{- with (.Values.mesh).join }}{{ $_ := set $data "LOADSWARM_JOIN" (join "," .) }}{{ end }}
 {{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}
 {{- if and (or .Values.plan .Values.script.source) (not .Values.publishOnce) }}{{ $_ := set $data "LOADSWARM_PUBLISH" (include "loadswarm.planFile" .) }}{{ end }}
-{{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
+{{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled (.Values.jmeter).enabled (.Values.browser).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
 {{- if (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_PYTHON" .Values.locust.python }}{{ end }}
 {{- if (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_JMETER" .Values.jmeter.home }}{{ end }}
+{{- if (.Values.browser).enabled }}{{ $_ := set $data "LOADSWARM_BROWSER" .Values.browser.path }}{{ end }}
 {{- if .Values.script.source }}
 {{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}
 {{- $lines := list }}

@@ -34,13 +34,17 @@
 {{- end -}}
 
 {{- define "loadswarm.image" -}}
-{{- $image := ternary .Values.locust .Values.image ((.Values.locust).enabled | default false) -}}
-{{- if (.Values.jmeter).enabled -}}
-{{- if and (.Values.locust).enabled (ne .Values.locust.repository .Values.jmeter.repository) }}{{ fail "locust and jmeter need one image that has both, so give them the same repository" }}{{ end -}}
-{{- if and .Values.image.digest (not .Values.jmeter.digest) }}{{ fail "image.digest is not that of the image with Java, so set jmeter.digest" }}{{ end -}}
-{{- $image = .Values.jmeter -}}
+{{- $image := .Values.image -}}
+{{- $chosen := "" -}}
+{{- range $name := list "locust" "jmeter" "browser" -}}
+{{- $own := get $.Values $name | default dict -}}
+{{- if $own.enabled -}}
+{{- if and $chosen (ne $image.repository $own.repository) }}{{ fail (printf "%s and %s need one image that has both, so give them the same repository" $chosen $name) }}{{ end -}}
+{{- $image = $own -}}
+{{- $chosen = $name -}}
 {{- end -}}
-{{- if and .Values.image.digest (not $image.digest) }}{{ fail "image.digest is not that of the image with Python, so set locust.digest" }}{{ end -}}
+{{- end -}}
+{{- if and .Values.image.digest (not $image.digest) }}{{ fail (printf "image.digest is not that of the image for %s, so set %s.digest" $chosen $chosen) }}{{ end -}}
 {{- printf "%s:%s" $image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
 {{- with $image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
@@ -100,6 +104,7 @@
 {{- $_ := set $agent "image" (include "loadswarm.image" .root) -}}
 {{- $_ := set $agent "imagePullPolicy" $values.image.pullPolicy -}}
 {{- $usualMemory := le (int $values.resources.cpu) 2 | ternary "1Gi" (printf "%dMi" (add 768 (mul 128 $values.resources.cpu))) -}}
+{{- if ($values.browser).enabled }}{{ $usualMemory = printf "%dMi" (add 768 (mul 128 (max 2 $values.resources.cpu)) 512 (mul 256 $values.resources.cpu)) }}{{ end -}}
 {{- $resources := dict "cpu" (toString $values.resources.cpu) "memory" ($values.resources.memory | default $usualMemory) -}}
 {{- if and (hasSuffix "Mi" $resources.memory) (lt (trimSuffix "Mi" $resources.memory | atoi) 128) -}}
 {{- fail (printf "resources.memory is %s, but an agent needs at least 128Mi; leave it empty to get %s" $resources.memory $usualMemory) -}}

@@ -10,7 +10,7 @@ import {
   ZONES,
 } from "../../loader/options/source-options.ts";
 import { option, type OptionSpec } from "../../loader/options/spec.ts";
-import { AGENT_PROGRAMS } from "../../tools/flags.ts";
+import { PROGRAMS } from "../../tools/flags.ts";
 import { CEILINGS } from "./ceiling-options.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
@@ -77,7 +77,7 @@ export const AGENT = [
     default: false,
     help: "run tests that contain code, with a sandbox only for JavaScript; beyond loopback, only signed tests and that of --publish",
   },
-  ...AGENT_PROGRAMS.map((program) => ({ ...program.option, help: program.agentHelp })),
+  ...PROGRAMS.map((program) => ({ ...program.option, help: program.agentHelp })),
   {
     name: "local-python",
     type: "boolean",

@@ -1,7 +1,14 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../budget/limits.ts";
-import { AGENT_MIB, defaultMemoryMiB, MIB, minLimitsFor } from "../../budget/sizes.ts";
+import {
+  AGENT_MIB,
+  BROWSER_VUS_PER_CORE,
+  browserMemoryMiB,
+  defaultMemoryMiB,
+  MIB,
+  minLimitsFor,
+} from "../../budget/sizes.ts";
 import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
 import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
@@ -12,6 +19,8 @@ export interface Workload {
   readonly cost: Cost;
   /** What TLS adds to the memory of each connection. */
   readonly tlsKiB: number;
+  /** The most VUs that have a browser at the same time. */
+  readonly browserVus?: number;
   /** The number of request steps in the plan. */
   readonly steps: number;
   readonly scenarios: number;
@@ -92,14 +101,15 @@ const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;
 
 export function capacityFor(workload: Workload, machines: Machines, push: PushSettings = {}): Capacity {
-  const { demand, cost, tlsKiB, steps, maxWorkers } = workload;
+  const { demand, cost, tlsKiB, steps, maxWorkers, browserVus = 0 } = workload;
   const cores = Math.max(1, machines.nodeCores - RESERVED_CORES);
   const workers = Math.min(cores, maxWorkers ?? Infinity);
   const agents = machines.nodes ?? minAgentsFor(workload, machines, workers);
   const limits = limitsOf(workload, machines, workers, agents).sort((a, b) => b.used - a.used);
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
   const iterationsKiB = (cost.vuKiB * demand.vus + tlsKiB * demand.connections) / agents;
-  const memoryMiB = AGENT_MIB + cost.runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
+  const runMiB = cost.runMiB + browserMemoryMiB(browserVus / agents);
+  const memoryMiB = AGENT_MIB + runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
   const minMemoryMiB = Math.ceil(Math.max(memoryMiB / HEADROOM, minLimitsFor(workers).memoryBytes / MIB) / 128) * 128;
   return {
     agents,
@@ -110,7 +120,10 @@ export function capacityFor(workload: Workload, machines: Machines, push: PushSe
       connections: demand.connections / agents,
       usedMemoryMiB: Math.ceil(memoryMiB),
       minMemoryMiB,
-      memoryMiB: Math.max(minMemoryMiB, defaultMemoryMiB(cores)),
+      memoryMiB: Math.max(
+        minMemoryMiB,
+        defaultMemoryMiB(cores) + browserMemoryMiB(browserVus && BROWSER_VUS_PER_CORE * cores),
+      ),
       megabitsPerSecond: megabits(demand, machines) / agents,
     },
     metrics: pushesOf({ ...push, agents, workers, test: workload }),
@@ -137,7 +150,12 @@ export function snatPortsOf({ connections, closedPerSecond }: Demand, machines: 
   return (connections + closedPerSecond * SNAT_REST_S) / agents / machines.targetAddresses;
 }
 
-function limitsOf({ demand, cost }: Workload, machines: Machines, workers: number, agents: number): Limit[] {
+function limitsOf(
+  { demand, cost, browserVus }: Workload,
+  machines: Machines,
+  workers: number,
+  agents: number,
+): Limit[] {
   const { requestsPerCore, targetAddresses, nodeGbps, ports, conntrack, snatPorts } = machines;
   const share = (whole: number): number => whole / agents;
   const connections = share(demand.connections);
@@ -164,6 +182,16 @@ function limitsOf({ demand, cost }: Workload, machines: Machines, workers: numbe
       workers * (cost.processes?.maxVus ?? MAX_IN_FLIGHT_PER_WORKER),
       cost.processes === undefined ? "set: node/budget/limits.ts" : "assumed: docs/sizing.md",
     ),
+    ...(browserVus
+      ? [
+          limit(
+            "browser VUs of an agent",
+            share(browserVus),
+            BROWSER_VUS_PER_CORE * workers,
+            "assumed: one for each core",
+          ),
+        ]
+      : []),
     limit(
       "local ports per target address",
       (connections + closed * TIME_WAIT_S) / targetAddresses,

@@ -17,6 +17,8 @@ export interface Cost {
   readonly vuKiB: number;
   /** How connections are reused in scenarios that do not set `http.pool`. */
   readonly pool: "shared" | "per-vu" | "per-iteration";
+  /** Returns the names of the scenarios whose VUs each have a browser. */
+  browserScenarios?(plan: Plan): readonly string[];
   /** Set if the tool sends load from processes of its own, as Locust does, instead of from load threads. */
   readonly processes?: {
     /** One process is assumed to hold this many VUs. */

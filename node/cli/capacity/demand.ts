@@ -38,9 +38,16 @@ const JUST_BEFORE_MS = 1e-3;
 /** More possible timings would make the estimate slow for a plan with many stages, and hardly change it. */
 const MAX_TIMINGS = 500;
 
-/** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
-export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"], given: Given = {}): Demand {
+/** Returns the peak demand of a plan's scenarios that count, assuming that every response takes `latencyMs`. */
+export function peakDemand(
+  plan: Plan,
+  latencyMs: number,
+  usualPool: Cost["pool"],
+  given: Given = {},
+  counts: (scenario: Scenario) => boolean = () => true,
+): Demand {
   return possibleTimings(plan)
+    .map((timing) => ({ ...timing, scenarios: timing.scenarios.filter(counts) }))
     .map((timing) => peakOfTiming(timing, latencyMs, usualPool, given))
     .reduce(maxOf);
 }

@@ -79,9 +79,12 @@ function notesOn(run: Summary, { name }: Plan): string[] {
 }
 
 export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Given = {}): Workload {
+  const withBrowser = cost.browserScenarios?.(plan) ?? [];
   return {
     demand: peakDemand(atOwnFactor(plan), latencyMs, cost.pool, given),
     cost,
+    browserVus: peakDemand(atOwnFactor(plan), latencyMs, cost.pool, given, ({ name }) => withBrowser.includes(name))
+      .vus,
     // A measured cost includes the connections.
     tlsKiB: cost.isMeasured ? 0 : tlsKiBOf(plan),
     steps: Math.max(requestsOf(plan).length, plan.scenarios.length),

@@ -138,7 +138,7 @@ function settingsFor(
 ): Settings {
   const maxAgents = values["max-agents"];
   const isSized = values.agents !== null || values.for !== null;
-  const size = measured === null || isSized ? programFor(plan) : sizeFor(plan.name, plan, given, measured, io);
+  const size = measured === null || isSized ? programFor(plan, given) : sizeFor(plan.name, plan, given, measured, io);
   const fewest = Math.max(plan.start.minAgents, values.agents ?? 1);
   if (fewest > (maxAgents ?? Infinity))
     throw usageError(`the test is to start with ${fewest} agents, but --max-agents is ${maxAgents}`, "Raise it.");

@@ -4,7 +4,7 @@ import { checkAllowEntry } from "../../agent/config/config.ts";
 import { checkGrafanaUrl } from "../../agent/config/grafana-config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
 import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
-import { defaultMemoryMiB, MIB, threadsWithin } from "../../budget/sizes.ts";
+import { BROWSER_VUS_PER_CORE, browserMemoryMiB, defaultMemoryMiB, MIB, threadsWithin } from "../../budget/sizes.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
@@ -146,11 +146,13 @@ function checkSecret(name: string): string {
   throw usageError(`--secret ${name} would let every test read the swarm's keys`, "Give a Secret of your own.");
 }
 
-/** Returns the memory of agents that get more cores without --memory. It is never lowered, since a user may have set it. */
+/** Returns the memory of agents that get more cores or a browser without --memory. It is never lowered, since a user may have set it. */
 export function memoryFor(settings: Settings, earlier: Settings): number {
   const threads = threadsOf(settings);
   const hasMore = threads > Math.max(threadsOf(earlier), threadsOf(DEFAULTS));
-  return Math.max(earlier.memoryMiB, hasMore ? defaultMemoryMiB(threads) : 0);
+  const ofBrowser = settings["hasBrowser"] ? browserMemoryMiB(BROWSER_VUS_PER_CORE * threads) : 0;
+  const needsMore = hasMore || (ofBrowser > 0 && (!earlier["hasBrowser"] || threads > threadsOf(earlier)));
+  return Math.max(earlier.memoryMiB, needsMore ? defaultMemoryMiB(threads) + ofBrowser : 0);
 }
 
 /** Returns the load threads that each agent is asked for: one for each core of its limit, unless the patch sets them. */
@@ -259,14 +261,20 @@ export function sizeFor(
   const remedy = `of these flags, up takes only --measured; add the others to "${estimate}", and give its result with --agents and --memory`;
   for (const note of [...notes, ...(measured === null ? [remedy] : []), ...pushLines(settings, agents, workload)])
     io.stderr.write(`  note: ${printable(note)}\n`);
-  const memoryMiB = Math.max(settings.memoryMiB, perAgent.minMemoryMiB);
-  return { replicas: agents, memoryMiB, ...programFor(plan) };
+  const needs = programFor(plan, settings);
+  return {
+    ...needs,
+    replicas: agents,
+    memoryMiB: Math.max(needs.memoryMiB ?? settings.memoryMiB, perAgent.minMemoryMiB),
+  };
 }
 
-/** Returns the setting that gives the agents the program that a test needs, such as Locust. */
-export function programFor(plan: Plan): Partial<Settings> {
+/** Returns the settings that give the agents the program that a test needs, such as Locust, and its memory. */
+export function programFor(plan: Plan, settings: Settings): Partial<Settings> {
   const program = PROGRAMS.find(({ option }) => option.name === plan.program);
-  return program === undefined ? {} : { [fieldOf(program)]: true };
+  if (program === undefined) return {};
+  const flag = { [fieldOf(program)]: true };
+  return { ...flag, memoryMiB: memoryFor({ ...settings, ...flag }, settings) };
 }
 
 export function described(settings: Settings): string {

@@ -1,6 +1,6 @@
 // The flags that commands accept for k6 scripts. They have k6's names, and override the script's options.
 
-import { option as optionOf, type OptionSpec, type Place, type Values } from "../../loader/options/spec.ts";
+import { option as optionOf, type OptionSpec, type Place, toggle, type Values } from "../../loader/options/spec.ts";
 import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "./plan/option-table.ts";
 import type { UrlSource } from "./plan/url-sources.ts";
 
@@ -32,6 +32,13 @@ export const PROGRAM = {
     bare: "auto",
   },
   agentHelp: "with --allow-scripts, run k6/browser in this Chromium, or without PATH in the installed one",
+  imageFlag: {
+    ...toggle("browser", "run k6/browser too, with an image of the Dockerfile's target browser"),
+    default: null,
+  },
+  variables: ["K6_BROWSER_EXECUTABLE_PATH"],
+  pathInImage: "/usr/bin/chromium",
+  tests: "browser scenarios",
 } as const;
 
 /** The values of `SCRIPT_OPTIONS`, and of the flags that scripts share with plans. `duration` is in milliseconds. */

@@ -2,6 +2,7 @@
 
 import { createRequire } from "node:module";
 import { isScriptFile } from "../../common/script-file.ts";
+import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Tool } from "../tool.ts";
 import { browserScenarios } from "./plan/browser.ts";
 
@@ -34,6 +35,7 @@ export const k6: Tool = {
     workerMiB: 35,
     vuKiB: 24,
     pool: "per-vu",
+    browserScenarios: (plan) => browserScenarios(k6OptionsOf(plan)),
   },
   startsAgentEarly: true,
   hasDocument: ({ script }) => typeof script === "object" && script !== null && !Array.isArray(script),

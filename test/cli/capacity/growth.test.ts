@@ -141,3 +141,19 @@ it("plans with the cost of --measured, and refuses a run that has none", async (
   assert.deepEqual([ofLists.agents, Math.round((megabitsPerSecond * 1e6) / 8 / requestsPerSecond)], [14, 41_000]);
   assert.match((await planned({}, "plan-capacity")).err, /has not measured its cost/);
 });
+
+it("plan-capacity gives each browser VU a core and its memory, and counts no other VU for that", async () => {
+  const file = `${temporaryFolder()}/script.js`;
+  const capacityOf = async (options) => {
+    const scenario = (vus) => ({ executor: "constant-vus", vus, duration: "1m" });
+    const scenarios = { api: scenario(50), ui: { ...scenario(14), options } };
+    writeFileSync(file, `export const options = ${JSON.stringify({ scenarios })}; export default () => {};`);
+    return JSON.parse((await runCli(["plan-capacity", file, "--node-cores", "3", "--json"])).out);
+  };
+  const [plain, { agents, perAgent, limits }] = [
+    await capacityOf(),
+    await capacityOf({ browser: { type: "chromium" } }),
+  ];
+  assert.deepEqual([plain.agents, plain.perAgent.memoryMiB], [3, 1024]);
+  assert.deepEqual([agents, perAgent.memoryMiB, limits[0].name], [10, 2048, "browser VUs of an agent"]);
+});

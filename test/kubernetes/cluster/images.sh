@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Usage: images.sh [PID REGISTRY]
-# Builds both targets of the packed Dockerfile, and for the nightly suite the last release's image. With arguments, it also
+# Builds targets of the packed Dockerfile, and for the nightly suite the last release's image. With arguments, it also
 # pushes them to a registry in the network of the process PID. Layers are kept in ~/.cache/loadswarm-kubernetes/images.
+# The image with Chromium takes minutes, so it is built only if BROWSER_IMAGE is set.
 set -euo pipefail
 # The mounts of buildah and mmdebstrap must not outlive this script, so it gets a mount namespace of its own.
 [ "${1:-}" = --unshared ] || exec unshare --mount "$0" --unshared "$@"
@@ -88,6 +89,7 @@ if ! exists pause; then
 fi
 
 images=(pause "loadswarm:$version" "loadswarm-locust:$version" ${NIGHTLY:+"$released_image"})
+[ -z "${BROWSER_IMAGE:-}" ] || images+=("loadswarm-browser:$version")
 if [ -n "${NIGHTLY:-}" ] && ! exists "$released_image"; then
   mkdir "$work/released"
   git archive "$released" | tar -x -C "$work/released"
@@ -100,6 +102,7 @@ tar -xzf "$work/$(npm pack --silent --pack-destination "$work")" -C "$work/packa
 build first-stage "$work/package" --target build
 build "loadswarm:$version" "$work/package"
 build "loadswarm-locust:$version" "$work/package" --target locust
+[ -z "${BROWSER_IMAGE:-}" ] || build "loadswarm-browser:$version" "$work/package" --target browser
 "${buildah[@]}" rmi --prune
 
 [ $# -gt 0 ] || exit 0
