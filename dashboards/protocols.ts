@@ -9,6 +9,7 @@ import { FAILURE_LIMITS, latest, line } from "./panels.ts";
 import { F, FAILED, lastInRange, percentiles, perSecond, total } from "./run-queries.ts";
 import { labelColumns, rows } from "./tables.ts";
 import { countVariables } from "./variables.ts";
+import { WEB_VITALS } from "./web-vitals.ts";
 
 const OPERATIONS = "loadswarm_operations_total";
 const PROTOCOL = `,protocol="\${protocol}"`;
@@ -140,7 +141,7 @@ const DELIVERY: Row = {
 export const protocols = () =>
   dashboardOf({
     uid: "loadswarm-protocols",
-    description: "One run: its messages, streams and calls in protocols other than HTTP.",
+    description: "One run: its messages, streams and calls in protocols other than HTTP, and its Web Vitals.",
     from: "now-15m",
     refresh: "30s",
     histogramPoints: 90,
@@ -149,5 +150,5 @@ export const protocols = () =>
       repeatingVariable("protocol", `label_values(${OPERATIONS}{${F}}, protocol)`),
       ...metricVariables(OF_DRIVERS.map(([name]) => name).join("|")),
     ],
-    rows: [EACH_PROTOCOL, STREAMS, DELIVERY],
+    rows: [EACH_PROTOCOL, STREAMS, DELIVERY, WEB_VITALS],
   });

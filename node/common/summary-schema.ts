@@ -72,6 +72,35 @@ export const HISTOGRAM = v.object({
   zeroCount: amount,
 });
 
+/** A Web Vital. The five pages with the most views have `course`: the p(75) of each period, or null without a value. */
+export const VITAL = v.object({
+  count: amount,
+  med: v.number(),
+  "p(75)": v.number(),
+  "p(95)": v.number(),
+  max: v.number(),
+  course: optional(v.array(v.nullable(amount))),
+});
+
+export const BROWSER_PAGE = v.object({
+  name: v.string(),
+  views: amount,
+  lcp: optional(VITAL),
+  fcp: optional(VITAL),
+  ttfb: optional(VITAL),
+  inp: optional(VITAL),
+  cls: optional(VITAL),
+});
+
+export const BROWSER = v.object({
+  iterations: amount,
+  /** In these iterations the browser waited for a CPU. Their agent had `vus` browser VUs, and can carry `maxVus`. */
+  shortOfCpu: optional(v.object({ iterations: amount, vus: amount, maxVus: amount })),
+  periodSeconds: v.pipe(v.number(), v.minValue(1)),
+  /** The 50 pages with the most views, and `__other__` for the rest. */
+  pages: v.array(BROWSER_PAGE),
+});
+
 export const STEP = v.object({
   protocol: optional(v.string()),
   requests: v.number(),
@@ -797,6 +826,8 @@ export const SUMMARY = v.object({
   ),
   /** Present if the agents are in more than one zone. Agents without a zone are listed under the key "". */
   zones: optional(zones),
+  /** Present if a scenario has used a browser. */
+  browser: optional(BROWSER),
   checks: CHECK_COUNTS,
   /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
   checksByGroup: optional(CHECKS_BY_GROUP),

@@ -5,6 +5,7 @@ import type * as schema from "../common/summary-schema.ts";
 
 export type AddedDelay = InferOutput<typeof schema.ADDED_DELAY>;
 export type Baseline = InferOutput<typeof schema.BASELINE>;
+export type BrowserPage = InferOutput<typeof schema.BROWSER_PAGE>;
 export type Change = InferOutput<typeof schema.CHANGE>;
 export type Common = InferOutput<typeof schema.COMMON>;
 export type Example = InferOutput<typeof schema.EXAMPLE>;

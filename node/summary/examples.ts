@@ -74,7 +74,8 @@ export function requestText({ method, url }: Pick<Example, "method" | "url">): s
 }
 
 /** Says how the request ended, who answered it, and by which ids the target knows it. */
-export function answerText({ status, durationMs, url, address, instance, requestId, traceId }: Example): string {
+export function answerText(example: Example): string {
+  const { status, durationMs, url, address, instance, requestId, traceId, screenshot } = example;
   const result = status !== 0 ? `status ${status}` : url !== undefined && "no status";
   return [
     [result, durationMs !== undefined && `after ${duration(durationMs)}`].filter(Boolean).join(" "),
@@ -82,6 +83,7 @@ export function answerText({ status, durationMs, url, address, instance, request
     address && `address ${address}`,
     requestId && `request id ${requestId}`,
     traceId && `trace ${traceId}`,
+    screenshot && `screenshot ${screenshot}`,
   ]
     .filter(Boolean)
     .join(", ");
@@ -89,10 +91,10 @@ export function answerText({ status, durationMs, url, address, instance, request
 
 /** Returns as much of an example as it takes to find its request in the target's log. */
 export function briefFacts(example: Example, summary: Pick<Summary, "targets">): string[] {
-  const { at, requestId, traceId } = example;
+  const { at, requestId, traceId, screenshot } = example;
   const id = requestId ? `request id ${requestId}` : traceId && `trace ${traceId}`;
   const request = rowName(requestText(example), summary);
-  return [`${partsOf(at).clock} UTC`, ...senderFacts(example), request, id ?? ""].filter(Boolean);
+  return [`${partsOf(at).clock} UTC`, ...senderFacts(example), request, id ?? "", screenshot ?? ""].filter(Boolean);
 }
 
 export function hasExamples({ failures = [] }: Pick<Summary, "failures">): boolean {

@@ -56,10 +56,11 @@ export function withoutCalls({ requests, packages }: Summary): Record<"total" | 
   return { total: requests.total - (packages?.calls ?? 0), failed: requests.failed - (packages?.failedCalls ?? 0) };
 }
 
-/** Returns true if the run has sent only through packages, so that the lines about HTTP would all say 0. */
-export function usesOnlyPackages(summary: Summary): boolean {
-  const { packages, requests } = summary;
-  if (packages === undefined || withoutCalls(summary).total > 0) return false;
+/** Returns true if the run has sent only through packages or a browser, so that the lines about HTTP would all say 0. */
+export function sendsNoOwnHttp(summary: Summary): boolean {
+  const { packages, requests, browser } = summary;
+  if (withoutCalls(summary).total > 0) return false;
+  if (packages === undefined) return browser !== undefined;
   return packages.calls > 0 || requests.bytesSent + requests.bytesReceived === 0;
 }
 
@@ -157,7 +158,7 @@ export function trendValue(selector: string, trend: Trend, statistic: keyof Tren
 export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): string[] {
   switch (metric.type) {
     case "counter": {
-      const isData = baseName(selector).startsWith("data_") && !isCustom(selector);
+      const isData = (selector.startsWith("data_") && !isCustom(selector)) || selector.startsWith("browser_data_");
       const format = metric.isTime ? duration : isData ? bytes : trim;
       return [format(metric.count), `${format(metric.rate)}/s`];
     }
@@ -204,7 +205,7 @@ export function thresholdValue(
   }
   if (aggregator === "rate")
     return name === "checks" || name === "http_req_failed" ? percent(value) : `${trim(value)}/s`;
-  if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
+  if (aggregator === "count") return /^(?:browser_)?data_/.test(name) ? bytes(value) : trim(value);
   // Round to six decimals like a trend's statistics, so that both show the same figure.
   return duration(Math.round(value * 1e6) / 1e6);
 }

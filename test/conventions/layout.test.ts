@@ -197,7 +197,7 @@ const MAY_IMPORT: Record<string, string[]> = {
     "test/support/",
     "test/chaos/",
   ],
-  dashboards: ["node/metrics/catalogue/", "node/plan/syntax/"],
+  dashboards: ["node/metrics/catalogue/", "node/metrics/series/vitals.ts", "node/plan/syntax/"],
   examples: [],
   k8s: [],
   sim: ["node/core/", "node/engine/", "node/timing/", "node/budget/", "node/plan/", "node/metrics/", "node/common/"],

@@ -9,6 +9,7 @@ import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
 import { customMeter } from "../../node/metrics/catalogue/custom.ts";
 import type { Meter } from "../../node/metrics/catalogue/meter.ts";
 import { COMMON_LABELS, METERS } from "../../node/metrics/catalogue/meters.ts";
+import { VITAL_PREFIX, VITALS } from "../../node/metrics/series/vitals.ts";
 import { secondsOf } from "../support/dashboard-queries.ts";
 import { annotationsOf, HIDDEN, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
@@ -31,6 +32,10 @@ const variablesOf = ({ templating }) => ({
 });
 
 const CUSTOM = ["counter", "gauge", "rate", "trend"].map((type) => customMeter("m", type));
+for (const vital of VITALS) {
+  const meter = customMeter(VITAL_PREFIX + vital, "trend");
+  CUSTOM.push({ ...meter, labels: [...meter.labels, "tag_name"] });
+}
 const METER = new Map<string, Meter>([...METERS, ...CUSTOM].map((meter) => [meter.name, meter]));
 for (const meter of [...METERS, ...CUSTOM].filter(({ type }) => type === "histogram"))
   METER.set(`${meter.name}_bucket`, { ...meter, labels: [...meter.labels, "le"] });

@@ -36,6 +36,9 @@ const delivering = (missing) => ({
   delivery: { sub: { received: 1000 - missing, missing, duplicated: 0, unobserved: 0 } },
 });
 const ofQuery = (unseen, more) => ({ thresholds: [held("target_cpu", "max<1", { unseen, ...more })] });
+const starved = (iterations) => ({
+  browser: { iterations: 100, shortOfCpu: { iterations, vus: 6, maxVus: 2 }, periodSeconds: 1, pages: [] },
+});
 const ON_CHECKS = { thresholds: [held("checks", "rate>0.9")] };
 const SHARED = { packages: { connections: 1, calls: 0, failedCalls: 0, shared: [{ name: "sdk", reason: "memory" }] } };
 
@@ -169,6 +172,9 @@ const CASES = [
   ["it is crossed all the same", ofQuery({ missing: 11, due: 100 }, { ok: false }), "threshold", "target", 99],
   ["a query that lacks readings only warns", ofQuery({ missing: 11, due: 100 }, { level: "warn" }), null],
   ["a count held at 0", { thresholds: [held("http_reqs{status:500}", "count<1", { noData: true })] }, null],
+  ["a browser was short of CPU in over a tenth", starved(11), "browser short of CPU", "thresholds", 111],
+  ["a browser was short of CPU in a tenth", starved(10), null],
+  ["a browser had enough CPU", { browser: { iterations: 100, periodSeconds: 1, pages: [] } }, null],
   ["a threshold without data only warns", { thresholds: [empty("m", "max<1", { level: "warn" })] }, null],
   ["thresholds without data hold for any value", { thresholds: [empty("m", "max >= 0"), empty("r", "rate<=1")] }, null],
 ];
@@ -195,6 +201,21 @@ for (const [name, change, topic, claim = undefined, code = 0, word = WORDS[code]
     assert.equal(junit(summary).includes("<failure"), word !== "PASSED");
     assert.equal(judged({ ...change, state: "stopped" }).outcome.exitCode, 105, "a stop comes first");
   });
+
+test("a starved browser explains a crossed threshold on its times, and no other", () => {
+  const [paint, failures] = [crossed("browser_web_vital_lcp{name:a}", "p(75)<9"), crossed("checks", "rate==1")];
+  const codesOf = (iterations, ...thresholds) => {
+    const summary = judged({ ...starved(iterations), thresholds });
+    return [summary.outcome.exitCode, lenientExitCode(summary)];
+  };
+  assert.deepEqual(codesOf(11, paint), [111, 99]);
+  assert.deepEqual(codesOf(10, paint), [99, 99]);
+  assert.deepEqual(codesOf(11, paint, failures), [99, 99]);
+  assert.match(
+    judged(starved(11)).outcome.reasons[0],
+    /11 of 100 iterations.* had 6 browser VUs and can carry about 2/,
+  );
+});
 
 test("every strict rule has a case", () => {
   const topics = new Set(DENIALS.filter(({ strict }) => strict).map(({ topic }) => topic));

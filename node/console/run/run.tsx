@@ -37,6 +37,7 @@ import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
 import { Outliers } from "./outliers.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
+import { Vitals } from "./vitals.tsx";
 import { Zones } from "./zones.tsx";
 
 /** `run` may differ from the id in the summary, because a stored run whose id was used again has a suffix. */
@@ -59,7 +60,6 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const account = <Account summary={summary} failuresLink={failuresLink} />;
   const { baseline, targets = [] } = summary;
   const access = { run, isReadOnly: status.readOnly };
-  const crossed = summary.thresholds.filter(isFailing).length;
   const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
   const parts = partTables(summary).flatMap(({ rows }) => rows);
@@ -67,7 +67,8 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const views: [name: string, view: VNode | undefined, alerts?: number | string][] = [
     ["Charts", <Charts summary={summary} account={account} />],
     ["Statistics", <Statistics summary={whole.current!} earlier={earlier} isOlder={whole.current !== value} />],
-    ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
+    ["Pages", summary.browser?.pages.length ? <Vitals summary={summary} /> : undefined],
+    ["Thresholds", summary.thresholds[0] && <Thresholds summary={summary} />, crossedIn(summary)],
     ["Baseline", baseline?.changes && <Changes {...baseline} targets={targets} />, baseline?.worse.length ?? 0],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
     ["Instances", parts.length > 0 ? <Outliers summary={summary} /> : undefined, uneven],
@@ -111,6 +112,8 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     </>
   );
 }
+
+const crossedIn = ({ thresholds }: Summary): number => thresholds.filter(isFailing).length;
 
 function Verdict({ summary }: { summary: Summary }): VNode {
   const { word, tone, headline } = bannerOf(summary);

@@ -49,7 +49,26 @@ export function defaultThresholdsOf(thresholds: readonly Threshold[], readings: 
   const others = unselected(table.all, limits, ({ tags }) => table.select(tags));
   const value = fractionOf(totalOf(others.map((series) => series.value as Rate)), ofZones(limits, readings));
   const bound = 1 - MAX_FAILED_FRACTION;
-  return [...failures, ...resultOf(CHECKS, `rate>${bound}`, value, value > bound)];
+  return [...failures, ...resultOf(CHECKS, `rate>${bound}`, value, value > bound), ...ofDocuments(own, readings)];
+}
+
+/** Only a browser's documents are judged, because a healthy page often lacks an icon or an image. */
+function ofDocuments(own: readonly Threshold[], readings: Readings): ThresholdResult[] {
+  const [metric, tags] = ["browser_http_req_failed", { resource_type: "Document" }];
+  const table = readings.tableOf(metric);
+  const others = unselected(
+    table.select(tags),
+    own.filter((one) => one.metric === metric),
+    (one) => table.select(one.tags),
+  );
+  const { hits, total } = totalOf(others.map((series) => series.value as Rate));
+  const value = hits / total;
+  return resultOf(
+    `${metric}{resource_type:Document}`,
+    `rate<${MAX_FAILED_FRACTION}`,
+    value,
+    value < MAX_FAILED_FRACTION,
+  );
 }
 
 /** Counts the failed requests that lie outside every threshold on failures. */

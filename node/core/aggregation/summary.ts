@@ -36,6 +36,7 @@ import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
+import { browserOf } from "./browser.ts";
 import { countedMsOf, type RateSeconds, rateSecondsOf, scenarioMsOf } from "./counted-time.ts";
 import { defaultThresholdsOf, unjudgedOf } from "./default-thresholds.ts";
 import { evidenceIn, type EvidenceOf } from "./examples.ts";
@@ -305,16 +306,17 @@ function causesOf(
 function breakdownOf(
   merged: Merged,
   { backendHeader }: Plan,
-  { isFinal }: Clock,
+  { isFinal, elapsedMs }: Clock,
 ): Pick<
   Summary,
-  "steps" | "endpoints" | "addresses" | "slowAgents" | "delivery" | "checks" | "checksByGroup" | "groups"
+  "steps" | "endpoints" | "addresses" | "slowAgents" | "delivery" | "browser" | "checks" | "checksByGroup" | "groups"
 > {
   return {
     ...stepsOf(merged, isFinal),
     ...addressesOf(merged, backendHeader !== undefined),
     ...slowAgentsOf(merged),
     ...(merged.delivery && { delivery: merged.delivery }),
+    ...browserOf(merged.readings, elapsedMs),
     checks: checksOf(merged),
     ...checksByGroupOf(merged),
     ...groupsOf(merged),

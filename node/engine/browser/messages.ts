@@ -51,6 +51,8 @@ export interface Sample {
   readonly value: number;
   readonly url: string;
   readonly tags: Readonly<Record<string, string>>;
+  /** When a vital was measured, on the machine's monotonic clock. */
+  readonly atMs?: number;
 }
 
 /** The kind of each object that is new or may have changed, and the results of its methods that return at once. */
@@ -66,6 +68,8 @@ export type VisitEvent =
   | { readonly kind: "failed"; readonly text: string }
   /** The visit has waited too long for a permit, so its times and its failures would not be the target's. */
   | { readonly kind: "held" }
+  /** What the whole browser has run and waited for a CPU since the last such message. */
+  | { readonly kind: "cpu"; readonly ranMs: number; readonly waitedMs: number; readonly visits: number }
   /** Only brings states. */
   | { readonly kind: "changed" };
 

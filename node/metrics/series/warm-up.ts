@@ -5,6 +5,7 @@ import { valueOf } from "./endpoints.ts";
 import { sortSeries } from "./merge.ts";
 import * as names from "./series.ts";
 import { INTERNAL_PREFIX, type Series, type SeriesKey } from "./series.ts";
+import { BROWSER_CPU } from "./vitals.ts";
 
 export const WARM_UP_TAG = `${INTERNAL_PREFIX}warm_up`;
 
@@ -29,6 +30,7 @@ const MEASUREMENTS: ReadonlySet<string> = new Set([
   names.TRACES,
   names.FAILED_CHECKS_BY_INSTANCE,
   ...Object.values(names.BY_INSTANCE),
+  ...Object.values(BROWSER_CPU),
   ...Object.values(ARTILLERY_SERIES),
   ...["iterations", "iteration_duration"].map((name) => INTERNAL_PREFIX + name),
 ]);

@@ -77,6 +77,8 @@ export function costTexts(summary: Summary): string[] {
   const room = factor > MAX_ROOM ? `over ${MAX_ROOM}` : `about ${short(factor)}`;
   const cpu = cpuMsPerIteration === undefined ? "" : `${short(cpuMsPerIteration)}ms of CPU per iteration, `;
   const cost = `${cpu}${memoryMb} MB per agent`;
+  // Agents do not measure Chromium, so they cannot say how much room is left.
+  if (summary.browser !== undefined) return [`${cost}, without the browser`];
   // The cost of waiting for a silent target says nothing about the agents that the test needs.
   if (isHeldUpByTarget(summary)) return [cost];
   // Agents that were the limit had no room, even if other work on their machines kept their own use low. Nor

@@ -6,6 +6,7 @@ import { onOneLine, withoutPrefix } from "../failures.ts";
 import { duration } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { hasOnlyWarmedUp } from "../warm-up.ts";
+import { hasCrossedOnlyBrowserTimes, starvedBrowsers } from "./browser.ts";
 import { baselineReasons } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
 import { muchHeldBack } from "./held-back.ts";
@@ -60,7 +61,18 @@ const wasStoppedAtCeiling = ({ abort, durationSeconds }: Summary): boolean =>
 
 const isAbortedByThreshold = ({ state, abort }: Summary): boolean => state === "aborted" && abort === undefined;
 
-/** These are the rules that k6 or the swarm itself has, which give the exit code of every command. */
+/** A starved browser is no excuse for a failure, but the target cannot be blamed for that browser's times. */
+const starvedBrowser = (hasCrossed: boolean, when: string): DenyingRule => ({
+  topic: "browser short of CPU",
+  when,
+  ...decides("thresholds", EXIT.rateNotMet, "browser short of CPU"),
+  strict: true,
+  find: onlyIf((one) => one.state === "finished" && hasCrossedOnlyBrowserTimes(one) === hasCrossed, starvedBrowsers),
+  about: [],
+  warning: true,
+});
+
+/** These are the rules that k6 or the swarm itself has, which give the exit code of every command, unless they are strict. */
 const OF_EVERY_COMMAND: readonly DenyingRule[] = [
   {
     topic: "partial",
@@ -192,6 +204,7 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
     ),
     explains: EVERYTHING,
   },
+  starvedBrowser(true, "Only thresholds on a browser's times were crossed, and it was short of CPU."),
   {
     topic: "threshold",
     when: "A threshold was crossed.",
@@ -300,6 +313,10 @@ const STRICT: readonly DenyingRule[] = [
     ...failed,
     find: missingMessages,
   },
+  starvedBrowser(
+    false,
+    "A browser was [short of CPU](../guide/browser.md#cpu-and-memory) in over a tenth of its iterations.",
+  ),
   {
     topic: "condition skipped",
     when: "A locustfile sets an exit code, and no command followed the run to judge that.",

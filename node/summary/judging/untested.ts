@@ -4,7 +4,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { NO_RESPONSE } from "../../metrics/results.ts";
 import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
-import { nounOf } from "../metrics.ts";
+import { nounOf, trendOf } from "../metrics.ts";
 import { shortageAdvice } from "../other-runs.ts";
 import { briefName } from "../periods.ts";
 import { measuredPoints } from "../warm-up.ts";
@@ -41,6 +41,7 @@ export function untested(summary: Summary): Reason[] {
     );
   // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
+  if (trendOf(summary, "browser_http_req_duration")?.count) return [];
   // What a package sends outside `measure` is counted only if it is HTTP, so its connections have to stand for that.
   if (sent === 0 && summary.packages?.connections && iterations.completed > 0) return [];
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);

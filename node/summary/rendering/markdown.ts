@@ -3,6 +3,7 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Metric, MovedSeries, Summary } from "../../core/summary-type.ts";
+import { VITALS } from "../../metrics/series/vitals.ts";
 import { peakNote } from "../agents.ts";
 import { CHANGE_COLUMNS, changeCells, figureName, isJudged, selectChanges, unjudgedTexts } from "../change-view.ts";
 import { MOVED_TITLE, movedTexts } from "../comparing/moved.ts";
@@ -32,6 +33,7 @@ import { sentence } from "../words.ts";
 import { grafanaMarkdown } from "./grafana.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { subjectOf } from "./subject.ts";
+import { pageName, selectPages, vitalCell, VITALS_TITLE } from "./vitals.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
 /** These bounds keep a report below the 1 MiB that GitHub accepts for a step, even if every character is escaped. */
@@ -58,6 +60,7 @@ export function markdown(summary: Summary): string {
     ...happenings(summary),
     ...thresholds(summary),
     ...baselineBlocks(summary),
+    ...pages(summary),
     ...zones(summary),
     ...parts(summary),
     ...failures(summary),
@@ -208,6 +211,15 @@ function zones(summary: Summary): string[] {
     const mark = problem === undefined ? "" : SIGNS[problem.tone] + (zone.withoutAgents ? problem.text : "");
     return [`${code(zone.label)} ${mark}`.trimEnd(), ...columns.map(({ text }) => text(zone))];
   });
+}
+
+function pages(summary: Summary): string[] {
+  const columns = ["page", "views", ...VITALS.map((vital) => vital.toUpperCase())];
+  return section(VITALS_TITLE, columns, 1, selectPages(summary, MAX_ROWS), (page) => [
+    code(pageName(page, summary)),
+    String(page.views),
+    ...VITALS.map((vital) => vitalCell(page, vital).text),
+  ]);
 }
 
 function parts(summary: Summary): string[] {

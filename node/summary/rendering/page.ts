@@ -2,7 +2,8 @@
 // archive and show it.
 
 import { traceUrlOf } from "../../common/trace-link.ts";
-import type { Change, Summary } from "../../core/summary-type.ts";
+import type { BrowserPage, Change, Summary } from "../../core/summary-type.ts";
+import { VITALS } from "../../metrics/series/vitals.ts";
 import { peakNote } from "../agents.ts";
 import {
   CHANGE_COLUMNS,
@@ -48,6 +49,7 @@ import { bad, badge, chartGrid, chartSection, foldedTable, good, pageOf, table }
 import { factsOf } from "./subject.ts";
 import { tilesOf } from "./tiles.ts";
 import { timelineOf } from "./timeline.ts";
+import { pageName, selectPages, vitalCell, VITALS_NOTE, VITALS_TITLE } from "./vitals.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
 /** The most rows of a table. Slow rendering would block the agent's main thread, which keeps the load running. */
@@ -72,6 +74,7 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
     drawHappenings(element, summary),
     drawNotes(element, summary),
     thresholds(summary),
+    pages(summary, limit),
     facts(summary),
     chartGrid(charts.slice(LEADING_CHARTS)),
     distribution(summary),
@@ -220,6 +223,19 @@ function zones(summary: Summary, limit: number): Markup[] {
       html`<span class="with-bar ${tone}">${figures.at(-1)!}${bar}</span>`,
     ];
   });
+}
+
+function pages(summary: Summary, limit: number): Markup[] {
+  const columns = ["page", "views", ...VITALS.map((vital) => vital.toUpperCase())];
+  const rowOf = (page: BrowserPage): (string | Markup)[] => {
+    const cells = VITALS.map((vital) => vitalCell(page, vital));
+    return [
+      pageName(page, summary),
+      number(page.views),
+      ...cells.map(({ text, tone }) => html`<span class="${tone ?? ""}">${text}</span>`),
+    ];
+  };
+  return tableOf(VITALS_TITLE, "page", columns, selectPages(summary, limit), rowOf, [VITALS_NOTE]);
 }
 
 function parts(summary: Summary): Markup[] {

@@ -18,7 +18,7 @@ import {
   SUCCESSFUL,
   trendOf,
   trendValue,
-  usesOnlyPackages,
+  sendsNoOwnHttp,
   withoutCalls,
 } from "../metrics.ts";
 import { select } from "../selection.ts";
@@ -67,7 +67,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
   const http = withoutCalls(summary);
   const failed = shareOf(http.failed, http.total);
   const data = line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`]);
-  const ofHttp = (lines: string[]): string[] => (usesOnlyPackages(summary) ? [] : lines);
+  const ofHttp = (lines: string[]): string[] => (sendsNoOwnHttp(summary) ? [] : lines);
   const interrupted = iterations.started - iterations.completed;
   return [
     ...main.flatMap(metric),

@@ -3,6 +3,7 @@
 import { printable } from "../../common/printable.ts";
 import { traceUrlOf } from "../../common/trace-link.ts";
 import type { Example, Failure, Summary } from "../../core/summary-type.ts";
+import { VITALS } from "../../metrics/series/vitals.ts";
 import { MAX_COLUMNS, packed, padded, UNWRAPPED, widthOf, wrapped } from "../columns.ts";
 import { briefFacts, commonText, countText, hasExamples, spanText } from "../examples.ts";
 import { causeOf, sampleOf, timesText } from "../failures.ts";
@@ -26,6 +27,7 @@ import {
 import { hasEnded, isFailing, kindText, lacksData } from "../state.ts";
 import { HAPPENED_TITLE, lesserPeriodsText, selectHappenings } from "./happened.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
+import { pageName, selectPages, vitalCell } from "./vitals.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
 const STEP_STATISTICS = ["avg", "med", "p(95)", "p(99)", "max"] as const;
@@ -81,6 +83,18 @@ export function stepLines(summary: Summary, style: Style): string[] {
   ]);
   const names = selection.shown.map(([name]) => style.name(rowName(name, summary)));
   return [...tableLines("STEPS", head, names, rows, style), ...leftOutLines(selection, "step", style)];
+}
+
+export function pageLines(summary: Summary, style: Style): string[] {
+  const selection = selectPages(summary, style.limit);
+  if (selection.shown.length === 0) return [];
+  const rows = selection.shown.map((page) => [
+    String(page.views),
+    ...VITALS.map((vital) => vitalCell(page, vital)).map(({ text, tone }) => (tone ? style[tone](text) : text)),
+  ]);
+  const names = selection.shown.map((page) => style.name(pageName(page, summary)));
+  const head = ["views", ...VITALS.map((vital) => vital.toUpperCase())];
+  return [...tableLines("PAGES, p(75)", head, names, rows, style), ...leftOutLines(selection, "page", style)];
 }
 
 /** Returns a table with a row per zone. It needs the unescaped summary, so that thresholds match the zones' names. */

@@ -4,6 +4,7 @@
 import { printable } from "../../common/printable.ts";
 import { webLinkOf } from "../../common/web-link.ts";
 import type { Metric, Summary } from "../../core/summary-type.ts";
+import { VITAL_PREFIX } from "../../metrics/series/vitals.ts";
 import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { agentCountText, peakNote } from "../agents.ts";
 import { packed, UNWRAPPED, wrapped } from "../columns.ts";
@@ -28,7 +29,7 @@ import {
   phasesOf,
   phaseText,
   protocolsOf,
-  usesOnlyPackages,
+  sendsNoOwnHttp,
   withoutCalls,
 } from "../metrics.ts";
 import { runName } from "../run-name.ts";
@@ -46,6 +47,7 @@ import {
   happenedLines,
   markedThresholds,
   moreLines,
+  pageLines,
   partLines,
   slowestLines,
   slowestRequestLines,
@@ -127,6 +129,7 @@ export function supplementText(untrusted: Summary, options: TextOptions): string
       [...subject(facts, style), ...grafanaLines(untrusted, style)],
       happenedLines(untrusted, style),
       [...unevenLines(untrusted, style), ...notes.map((text) => style.warn(`  ! ${printable(text)}`))],
+      pageLines(withPrintableNames(untrusted), style),
       ...partLines(untrusted, style),
       zoneLines(untrusted, style),
       commonLines(untrusted, style),
@@ -160,6 +163,7 @@ function fullSections(summary: Summary, style: Style, untrusted: Summary): strin
     custom(summary, style),
     requests(summary, style),
     stepLines(summary, style),
+    pageLines(summary, style),
     ...partLines(untrusted, style),
     zoneLines(untrusted, style),
     execution(summary, style),
@@ -199,6 +203,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     compactThresholds(summary, style),
     compactResults(summary, style),
     stepLines(summary, style),
+    pageLines(summary, style),
     ...partLines(untrusted, style),
     zoneLines(untrusted, style),
     failures,
@@ -301,14 +306,21 @@ function custom(summary: Summary, style: Style): string[] {
     const lines = metricLines(metricsOf(summary, isListed), style);
     return lines.length === 0 ? [] : [`    ${style.strong(title)}`, ...lines];
   };
-  const [own, delivery] = [
-    section(
-      "CUSTOM",
-      (name) => isCustom(name) && !isOfDelivery(name) && !isOfCalls(summary, name) && !isQueried(summary, name),
-    ),
+  const isOfBrowser = (name: string): boolean =>
+    summary.browser !== undefined && /^browser_(?:data|http_req|web_vital)_/.test(name);
+  const isOwn = (name: string): boolean =>
+    isCustom(name) &&
+    !isOfDelivery(name) &&
+    !isOfCalls(summary, name) &&
+    !isQueried(summary, name) &&
+    !isOfBrowser(name);
+  const sections = [
+    section("CUSTOM", isOwn),
     section("DELIVERY", isOfDelivery),
+    section("BROWSER", (name) => isOfBrowser(name) && !name.startsWith(VITAL_PREFIX)),
+    section("WEB_VITALS", (name) => isOfBrowser(name) && name.startsWith(VITAL_PREFIX)),
   ];
-  return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
+  return sections.filter((lines) => lines.length > 0).flatMap((lines, i) => (i === 0 ? lines : ["", ...lines]));
 }
 
 /** The heading names the run's protocols. The metrics keep their `http_` names, which thresholds use too. */
@@ -325,7 +337,7 @@ function requests(summary: Summary, style: Style): string[] {
   ];
   return [
     `    ${style.strong(protocolsOf(summary).join(", "))}`,
-    ...(usesOnlyPackages(summary) ? [] : ofHttp),
+    ...(sendsNoOwnHttp(summary) ? [] : ofHttp),
     ...metricLines(
       metricsOf(summary, (name) => isOfCalls(summary, name)),
       style,

@@ -3,6 +3,7 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../agents.ts";
+import { clipped } from "../columns.ts";
 import { otherFailuresOf } from "../failures.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
@@ -12,6 +13,7 @@ import { hasEnded, hasHeld, isFailing } from "../state.ts";
 import { measuredIterations, loadSeconds } from "../warm-up.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
+import { hasOnlyPages, pageName, vitalCell } from "./vitals.ts";
 
 export interface Tile {
   readonly name: string;
@@ -21,6 +23,9 @@ export interface Tile {
 }
 
 const GENERATOR = { ok: "", strained: "generator strained", bottleneck: "generator was the limit" };
+
+/** A longer URL would not fit into a tile. */
+const MAX_NOTE_COLUMNS = 24;
 
 const orDash = (value: number | null | undefined, format = number): string => (value == null ? "–" : format(value));
 
@@ -48,7 +53,7 @@ export function tilesOf(summary: Summary): Tile[] {
   };
   // Hide VUs for arrival rates, where `vus` samples the iterations in flight and is often 0 against a fast target.
   const hasUsers = Object.values(scenarios).some(({ executor }) => !executor.endsWith("arrival-rate"));
-  return [
+  const ofRequests: Tile[] = [
     {
       name: `${{ request: "Requests", message: "Messages", call: "Calls" }[nounOf(summary)]} per second`,
       value: orDash(isLive ? currentOf(summary, "requests") : requests.rate),
@@ -66,6 +71,10 @@ export function tilesOf(summary: Summary): Tile[] {
       note: isLive ? `${orDash(overall?.["p(95)"], duration)} overall` : `median ${orDash(overall?.med, duration)}`,
     },
     ...successfulTile(summary),
+  ];
+  return [
+    ...(hasOnlyPages(summary) ? [] : ofRequests),
+    ...paintTile(summary),
     {
       name: "Iterations per second",
       value: orDash(started),
@@ -84,6 +93,22 @@ function successfulTile(summary: Summary): Tile[] {
   return trend === null
     ? []
     : [{ name: "Successful only, p95", value: duration(trend["p(95)"]), note: `median ${duration(trend.med)}` }];
+}
+
+function paintTile(summary: Summary): Tile[] {
+  const [page] = (summary.browser?.pages ?? [])
+    .filter(({ lcp }) => lcp)
+    .sort((a, b) => b.lcp!["p(75)"] - a.lcp!["p(75)"]);
+  if (page === undefined) return [];
+  const { text, tone } = vitalCell(page, "lcp");
+  return [
+    {
+      name: "Slowest LCP, p75",
+      value: text,
+      note: clipped(pageName(page, summary), MAX_NOTE_COLUMNS),
+      tone: tone ?? "",
+    },
+  ];
 }
 
 function tokenTile({ metrics }: Summary): Tile[] {

@@ -13,6 +13,7 @@ import { queriedAt, queryNamesIn } from "../queried.ts";
 import { hasEnded } from "../state.ts";
 import { clock, counted, number } from "../words.ts";
 import { SIDES } from "./happened.ts";
+import { hasOnlyPages, vitalCharts } from "./vitals.ts";
 
 /** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
@@ -24,6 +25,8 @@ const MAX_LISTED = 3;
 const MAX_LABEL_COLUMNS = 32;
 /** A low rate is averaged over about this many requests. With fewer, one more or less would look like a change. */
 const REQUESTS_PER_WINDOW = 5;
+/** So many of the first charts show requests. */
+const REQUEST_CHARTS = 2;
 
 type Field = Exclude<keyof SeriesPoint, "generator" | "queried">;
 
@@ -135,11 +138,17 @@ export function timelineOf(summary: Summary): ChartProps[] {
   const atS = endsOf(summary, points);
   const periods = periodBands(summary);
   const axis = {
-    atS,
     marks: [...periods, ...changeMarks(summary), ...memberMarks(summary)].sort((a, b) => a.atS - b.atS),
     bands: [...warmUpBands(summary), ...periods],
   };
-  return chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis }));
+  const charts = chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, atS }));
+  const vitals = vitalCharts(summary, atS.at(-1)!);
+  const all = [
+    ...charts.slice(0, hasOnlyPages(summary) ? 0 : REQUEST_CHARTS),
+    ...vitals,
+    ...charts.slice(REQUEST_CHARTS),
+  ];
+  return all.map((chart) => ({ ...chart, ...axis }));
 }
 
 /** Returns over how many points rates are averaged. With under one request in each, a rate would jump between 0 and 1. */

@@ -355,6 +355,8 @@ describe("the dashboards on a real Prometheus", { skip }, () => {
   it("every query that needs more than a plain HTTP plan has a value in one of the runs", async () => {
     for (const { panel, expr } of dashboards.flatMap(queriesOf).filter((one) => OF_FEATURES.test(one.expr))) {
       if (expr.includes(`outcome="fail"`) && !expr.includes(" or 0 ")) continue;
+      // test/dashboards/vitals.system.test.ts has a browser.
+      if (expr.includes("web_vital")) continue;
       const forms = ["orders", "depth", "hits", "profit"].map((name) => expr.replaceAll("${metric}", name));
       const lines = await Promise.all([graph("full", expr), ...forms.map((form) => graph("script", form))]);
       assert.ok(lines.flatMap(Object.values).flat().some(Number.isFinite), `${panel}: nothing for ${expr}`);

@@ -7,6 +7,7 @@ import { chromium } from "playwright-core";
 import { TargetGuard } from "../../../net/guard.ts";
 import { tunnelNetworkOf } from "../../../net/network.ts";
 import type { FromAgent, FromBrowser, ToAgent, ToBrowser } from "../messages.ts";
+import { CpuMeter } from "./cpu.ts";
 import { DevTools } from "./devtools.ts";
 import { type Host, Visit } from "./visit.ts";
 
@@ -30,6 +31,7 @@ process.on("unhandledRejection", () => {});
 process.on("uncaughtException", (error) => die(error.message));
 
 const visits = new Map<string, Visit>();
+const cpu = new CpuMeter();
 const waiting: (ToBrowser | FromAgent)[] = [];
 let receive = (message: ToBrowser | FromAgent): void => void waiting.push(message);
 let freeBytes = Number.POSITIVE_INFINITY;
@@ -59,14 +61,22 @@ function serve(host: Host): void {
     for (const [id, visit] of visits) if (visit.hasEnded) visits.delete(id);
     for (const visit of visits.values()) visit.check();
   }, 1000);
-  if (process.platform === "linux") setInterval(() => visits.size > 0 && limitMemory(host.devTools), MEMORY_CHECK_MS);
+  if (process.platform !== "linux") return;
+  // The first reading has Chromium's start, which belongs to no visit.
+  void watchProcesses(host.devTools);
+  setInterval(() => visits.size > 0 && watchProcesses(host.devTools), MEMORY_CHECK_MS);
 }
 
-/** The page of a killed process crashes, which fails its iteration. */
-async function limitMemory(devTools: DevTools): Promise<void> {
+/** Reports the waits for a CPU, and limits the memory. The page of a killed process crashes, which fails its iteration. */
+async function watchProcesses(devTools: DevTools): Promise<void> {
   const { processInfo } = (await devTools.ask("SystemInfo.getProcessInfo")) as {
     processInfo: { id: number; type: string }[];
   };
+  const open = visits
+    .values()
+    .filter(({ hasEnded }) => !hasEnded)
+    .toArray();
+  send({ kind: "cpu", visit: null, visits: open.length, ...cpu.read(processInfo.map(({ id }) => id)) });
   const pages = processInfo.filter(({ type }) => type === "renderer").map(({ id }) => ({ id, bytes: ownBytesOf(id) }));
   const largest = pages.sort((a, b) => b.bytes - a.bytes)[0];
   if (largest === undefined || (largest.bytes < MAX_PAGE_BYTES && freeBytes > MIN_FREE_BYTES)) return;

@@ -1,6 +1,7 @@
 // Turns the DevTools events of one visit into the samples of k6's browser metrics. It reads the events that Playwright
 // gets anyway, because Playwright's own API leaves out the protocol, the cache and the bytes.
 
+import { monotonicMs } from "../../../timing/clock.ts";
 import { headerBytes } from "../api.ts";
 import type { Sample } from "../messages.ts";
 
@@ -84,7 +85,13 @@ export class Traffic {
     const isValid = VITALS.includes(name) && RATINGS.includes(rating) && Number.isFinite(Number(value));
     // What a script has put into an empty page says nothing about the target, and k6 does not measure it.
     if (isValid && url !== "about:blank" && vitals.size < MAX_VITALS)
-      vitals.set(name + url, { metric: `browser_web_vital_${name}`, value: Number(value), url, tags: { rating } });
+      vitals.set(name + url, {
+        metric: `browser_web_vital_${name}`,
+        value: Number(value),
+        url,
+        tags: { rating },
+        atMs: monotonicMs(),
+      });
   }
 
   #noteNames(side: "request" | "response", headers: object): void {

@@ -136,7 +136,7 @@ function metricsOf(summary: Summary, stats: readonly string[], context: SummaryC
     const values = Object.fromEntries(Object.entries(metric).filter(([, value]) => typeof value === "number"));
     const converted: K6Metric = {
       type,
-      contains: isTime ? "time" : base === "data_sent" || base === "data_received" ? "data" : "default",
+      contains: isTime ? "time" : /^(?:browser_)?data_(?:sent|received)$/.test(base) ? "data" : "default",
       values: type === "trend" ? trendValues(values, stats) : values,
     };
     if (results.length > 0)

@@ -14,6 +14,7 @@ import { BROWSER_METRICS } from "../../plan/browser.ts";
 import { type Callable, SOURCE_MARK } from "../contract.ts";
 import type { Outcome, Vu } from "../vu/vu.ts";
 import { INSIDES, type Link, type Remote, remoteOf } from "./remote.ts";
+import { CpuWaits, recordCourse } from "./vitals.ts";
 
 /** A permit is renewed at this interval, and ends with the lease. It lasts for at most this long, in case the thread hangs. */
 const PERMIT_MS = 100;
@@ -45,6 +46,7 @@ export class Visit implements Link {
   readonly #metricHandlers: Callable[] = [];
   readonly #timer = setInterval(() => this.#permit(), PERMIT_MS);
   readonly #pictures: Uint8Array[] = [];
+  readonly #cpu = new CpuWaits();
   #calls = 0;
 
   constructor(vu: Vu) {
@@ -106,6 +108,8 @@ export class Visit implements Link {
         if (vu.loop.failWith(new Error(message.text))) return;
         for (const { resolve } of this.#pending.values()) resolve(undefined);
         return;
+      case "cpu":
+        return this.#cpu.add(message);
       case "held":
         return vu.giveUp();
       default:
@@ -127,7 +131,9 @@ export class Visit implements Link {
 
   close(): void {
     clearInterval(this.#timer);
-    if (visits.delete(this.#id)) post({ kind: "end", visit: this.#id });
+    if (!visits.delete(this.#id)) return;
+    post({ kind: "end", visit: this.#id });
+    this.#cpu.record(this.#vu.scope!.context.arena.series);
   }
 
   #ask(target: Address, method: string, given: unknown[]): Promise<unknown> {
@@ -197,7 +203,8 @@ export class Visit implements Link {
     vu.refuse(origin, refusal);
   }
 
-  #record({ metric, value, url, tags: own }: Sample): void {
+  #record(sample: Sample): void {
+    const { metric, value, url, tags: own } = sample;
     const name = this.#nameOf(url, own["method"] ?? "GET");
     const current = this.#vu.tagsToRecord("A browser");
     const named = name === null ? current.table.ofUrl(current, url) : current.with("name", name);
@@ -207,6 +214,7 @@ export class Visit implements Link {
     if (type === "trend") recorder.observe(slot, value);
     else if (type === "counter") recorder.add(slot, value);
     else recorder.hit(slot, value !== 0);
+    recordCourse(sample, named, this.#vu.scope!.context);
   }
 
   /** Returns the name that the handlers of the event `metric` give a URL, or null. */
