@@ -192,6 +192,11 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       --warmup 60  --seconds 20`,
     load: () => import("./jmeter/compare.ts"),
   },
+  browser: {
+    help: `Compare a visit of k6/browser with real k6 in the CPU time of all processes, and in its Web Vitals.
+      --rounds 2  --visits 8`,
+    load: () => import("./browser/compare.ts"),
+  },
   gate: {
     help: `Count the false alarms and the detections of --baseline, in 45 short runs against a real server.`,
     load: () => import("./gate.ts"),

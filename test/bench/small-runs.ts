@@ -26,6 +26,7 @@ export const SMALL_RUNS = {
     "start --only one-vu": "k6 first request #…ratio first request #",
     ws: "script to k6: # x…# idle WebSocket connections: # MB",
     grpc: "plan to k6: # x…script to k6: # x",
+    browser: "a visit costs # (#–#) x k6's CPU time…median ttfb: loadswarm # ms, k6 # ms",
   },
   servers: {
     "baseline --only bare": "bare # (#–#) x the baseline's",
