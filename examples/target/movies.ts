@@ -6,6 +6,8 @@ import { ACTORS, MOVIES, type Actor, type Movie } from "./movie-data.ts";
 export interface JsonResponse {
   readonly status: number;
   readonly body: unknown;
+  /** If set, the body is the text of a page instead. */
+  readonly isHtml?: true;
 }
 
 const MAX_PAGE_SIZE = 1000;

@@ -1,4 +1,4 @@
-// Implements a small shop with a login, a search and an upload. It keeps no sessions, so it serves any number of users.
+// Implements a small shop with a page, a login, a search and an upload. It keeps no sessions, so it serves any number of users.
 
 import { createHash } from "node:crypto";
 import type { IncomingMessage } from "node:http";
@@ -11,6 +11,19 @@ const PRODUCTS = THINGS.flatMap((thing) => COLOURS.map((colour) => `${colour} ${
   name,
   price: 5 + 3 * i,
 }));
+
+const PAGE = `<!doctype html><html lang="en"><title>Shop</title><link rel="icon" href="data:,">
+<h1>Shop</h1><form><label>Search <input name="q"></label> <button>Find</button></form><ul></ul>
+<script>
+  document.forms[0].onsubmit = async (event) => {
+    event.preventDefault();
+    const login = await fetch("login", { method: "POST", body: "user=guest&password=guest-password" });
+    const headers = { authorization: "Bearer " + (await login.json()).token };
+    const found = await fetch("products?" + new URLSearchParams(new FormData(event.target)), { headers });
+    const itemOf = ({ name }) => Object.assign(document.createElement("li"), { textContent: name });
+    document.querySelector("ul").replaceChildren(...(await found.json()).items.map(itemOf));
+  };
+</script>`;
 
 const refused = (status: number, error: string): JsonResponse => ({ status, body: { error } });
 
@@ -33,6 +46,7 @@ export class Shop {
   /** Returns the response to a request under `/shop/`, or null if there is no such route. */
   async respond({ method, headers }: IncomingMessage, url: URL, body: Buffer): Promise<JsonResponse | null> {
     const route = `${method} ${url.pathname}`;
+    if (route === "GET /shop/") return { status: 200, body: PAGE, isHtml: true };
     if (route === "POST /shop/login") return this.#login(new URLSearchParams(body.toString()));
     const token = /^Bearer (.+)$/.exec(headers.authorization ?? "")?.[1] ?? "";
     if (token !== tokenOf(Buffer.from(token.split(".")[0]!, "base64url").toString()))

@@ -207,9 +207,10 @@ async function readBody(request: IncomingMessage): Promise<Buffer | null> {
 }
 
 function send(response: ServerResponse, result: JsonResponse): void {
-  const body = JSON.stringify(result.body);
+  const body = result.isHtml ? String(result.body) : JSON.stringify(result.body);
+  const type = result.isHtml ? "text/html" : "application/json";
   // After a 413 the rest of the request body is unread, so the connection cannot be reused.
   if (result.status === 413) response.shouldKeepAlive = false;
-  response.writeHead(result.status, { "content-type": "application/json", "content-length": Buffer.byteLength(body) });
+  response.writeHead(result.status, { "content-type": type, "content-length": Buffer.byteLength(body) });
   response.end(body);
 }

@@ -100,10 +100,10 @@ it("the README has fewer than 900 words", () => {
   assert.ok(words < 900, `it has ${words}`);
 });
 
-it("the manual, with the README, has at most 90,500 words", () => {
+it("the manual, with the README, has at most 91,300 words", () => {
   const pages = MARKDOWN.filter((file) => /^(docs\/|README)/.test(file));
   const words = pages.map(read).join("\n").match(/\S+/g)!.length;
-  assert.ok(words <= 90_500, `it has ${words}`);
+  assert.ok(words <= 91_300, `it has ${words}`);
 });
 
 it("the guarantees have at most 1,500 words", () => {

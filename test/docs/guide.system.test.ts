@@ -16,6 +16,7 @@ import { startTarget } from "../../examples/target/target.ts";
 import { FakeCluster } from "../client/kubernetes/fake-cluster.ts";
 import { FILES, read, ROOT } from "../conventions/repository.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
+import { WITHOUT_CHROMIUM } from "../support/browser.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/free-port.ts";
 import { installedPackage } from "../support/installed-package.ts";
@@ -120,6 +121,7 @@ const CHECKS = {
   },
   start: async (t) => follow(t, "start", { 8080: await freePort() }),
   k6: async (t) => assert.equal((await follow(t, "k6")).shop.views, 20),
+  browser: async (t) => assert.equal((await follow(t, "browser")).shop.searches, 3),
   jmeter: async (t) => assert.equal((await follow(t, "jmeter")).shop.searches, 10),
   async database(t) {
     const server = await Postgres.start();
@@ -156,6 +158,7 @@ const CHECKS = {
 const NEEDS = {
   locust: LOCUST_2,
   jmeter: JMETER,
+  browser: { skip: WITHOUT_CHROMIUM },
   database: DATABASES,
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
