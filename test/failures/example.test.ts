@@ -133,7 +133,7 @@ test("whatever a request holds, its example stays within the limits and survives
     );
     assert.ok(example.exchange.length < MAX_EXCHANGE_LENGTH && !JSON.stringify(example).includes(SECRET));
     const whole = { id: "i", atMs: 1, member: "m", ...example };
-    const empty = { name: "", address: "", instance: "", requestId: "", traceId: "", rows: [] };
+    const empty = { name: "", address: "", instance: "", requestId: "", traceId: "", screenshot: "", rows: [] };
     const wire = Object.entries(exampleToWire(whole)).filter(([, value]) => value !== undefined);
     assert.deepEqual(exampleFromWire({ ...empty, ...Object.fromEntries(wire) }), whole);
   });
