@@ -95,8 +95,15 @@ const PAGE_EVENTS = "console request response requestfinished requestfailed";
 const matcherOf = (url: unknown): Given =>
   typeof url === "string" ? new RegExp(url === "" ? "" : `^${RegExp.escape(url)}$`) : url;
 
-const ELEMENT = calls(`check click dblclick dispatchEvent fill focus getAttribute hover innerHTML innerText inputValue
-  isChecked isDisabled isEditable isEnabled isHidden isVisible press selectOption setChecked tap textContent type uncheck`);
+const ELEMENT = {
+  ...calls(`check click dblclick dispatchEvent fill focus getAttribute hover innerHTML innerText inputValue
+  isChecked isDisabled isEnabled isHidden isVisible press selectOption setChecked tap textContent type uncheck`),
+  // Playwright throws for an element that is no field, where k6 answers.
+  isEditable: call<Given>(async (target, args) => {
+    const selector = "goto" in target ? [args[0]] : [];
+    return (await target.isEnabled(...args)) && (await target.getAttribute(...selector, "readonly")) === null;
+  }),
+};
 
 const LOCATING = {
   ...rows("getByAltText getByLabel getByPlaceholder getByRole getByTestId getByText getByTitle locator", {

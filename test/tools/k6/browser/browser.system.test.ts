@@ -33,7 +33,7 @@ const tour = (url) => `
   await page.route(/mock/, (route) => route.fulfill({ body: "mocked" }));
   seen.push(await page.evaluate(() => fetch("/mock").then((r) => r.text())));
   await page.waitForTimeout(500);
-  seen.push(devices["iPhone X"].viewport.width);
+  seen.push(devices["iPhone X"].viewport.width, await page.isEditable("h2"), await page.locator("h2").isEditable());
   console.log("SEEN " + JSON.stringify(seen));`;
 
 const SEEN = [
@@ -52,6 +52,8 @@ const SEEN = [
   404,
   "mocked",
   375,
+  true,
+  true,
 ];
 const TAGS =
   "from_cache from_prefetch_cache from_service_worker group method name proto resource_type scenario status url";
