@@ -25,6 +25,12 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
       ${WORKLOADS.join(", ")}.`,
     load: async () => ({ run: (await import("./peers/command.ts")).runRow }),
   },
+  features: {
+    help: `Compare each module and idiom of a script with real k6, and files of Locust, Artillery and JMeter with their
+      tools, in about 15 s a row.
+      --only cookies,ws,fast-http-user,…  --rounds 3  --seconds 1`,
+    load: () => import("./features/features.ts"),
+  },
   site: {
     help: `Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 90 s a row.
       --only site-visit,list-length,…  --rounds 3  --seconds 5

@@ -1,11 +1,6 @@
 // Writes an Artillery file with a processor, which loadswarm and real Artillery both run.
 
 import { write } from "./scripts.ts";
-import type { Task } from "./workloads.ts";
-
-/** With ten requests each, Artillery keeps up with this many users a second on one core. */
-const USERS_PER_SECOND = 50;
-const ROUNDS_PER_USER = 5;
 
 const PROCESSOR = `const { createHmac, randomUUID } = require("node:crypto");
 exports.makeRating = (context, events, done) => {
@@ -28,11 +23,10 @@ const STEPS = [
   { post: { url: "/movies/{{ id }}/ratings", json: { rating: "{{ rating }}" }, beforeRequest: "sign" } },
 ];
 
-/** Returns the path of the file. */
-export function writeArtilleryFile({ target, url, seconds }: Task): string {
-  write(target.folder, "processor.cjs", PROCESSOR);
-  const phases = [{ duration: seconds, arrivalRate: USERS_PER_SECOND }];
-  const config = { target: url, processor: "./processor.cjs", phases };
-  const scenarios = [{ flow: [{ loop: STEPS, count: ROUNDS_PER_USER }] }];
-  return write(target.folder, "test.json", JSON.stringify({ config, scenarios }));
+/** Returns the path of the file. Each user sends two requests in each of its rounds. */
+export function writeArtilleryFile(folder: string, url: string, phase: object, rounds: number): string {
+  write(folder, "processor.cjs", PROCESSOR);
+  const config = { target: url, processor: "./processor.cjs", phases: [phase] };
+  const scenarios = [{ flow: [{ loop: STEPS, count: rounds }] }];
+  return write(folder, "test.json", JSON.stringify({ config, scenarios }));
 }

@@ -150,6 +150,7 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1,
       scgi_temp_path ${folder}/scgi;
       keepalive_requests 1000000000;
       keepalive_timeout 600s;
+      map $connection_requests $clock { "~(\\d)(\\d)$" 0$1:0$2; default 00:00; }
       server {
         listen 127.0.0.1:${plain} backlog=4096;
         location / { ${response} }
@@ -160,6 +161,9 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1,
         location ${FAILING_PATH} { default_type application/json; return 503 '${FAILURE}'; }
         ${plainSiteOf(folder)}
         location /login { add_header set-cookie "session=$request_id; Path=/; HttpOnly"; ${response} }
+        location /moved { absolute_redirect off; return 302 /here; }
+        location /cookies { ${sixCookies(() => "Expires=Wed, 01 Jan 2098 00:00:00 GMT")} ${response} }
+        location /expiring { ${sixCookies((day) => `Expires=Wed, 0${day} Jan 2098 10:$clock GMT`)} ${response} }
         location /status { stub_status; }
       }
       server {
@@ -177,6 +181,12 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1,
       server { listen 127.0.0.1:${siteP384} ssl http2 backlog=4096; ${securedBy("server-p384")} ${ofSite} }
       server { listen 127.0.0.1:${siteRsa} ssl http2 backlog=4096; ${securedBy("server-rsa")} ${ofSite} }
     }`;
+}
+
+/** Returns the directives that give six cookies new values in each response. */
+function sixCookies(expiryOf: (number: number) => string): string {
+  const directiveOf = (n: number): string => `add_header set-cookie "c${n}=$request_id; Path=/; ${expiryOf(n)}; HttpOnly";`;
+  return [1, 2, 3, 4, 5, 6].map(directiveOf).join(" ");
 }
 
 /** The options with which `openssl req` makes each kind of key. */

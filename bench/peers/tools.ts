@@ -58,6 +58,11 @@ function k6Arguments(task: Task, source?: string): string[] {
   return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS, source ?? sourceOf(task)))];
 }
 
+/** With ten requests each, Artillery keeps up with 50 users a second on one core. */
+function artilleryFileOf({ target, url, seconds }: Task): string {
+  return writeArtilleryFile(target.folder, url, { duration: seconds, arrivalRate: 50 }, 5);
+}
+
 function locustArguments(task: Task): string[] {
   const file = script(task, "locustfile.py", locustScript(task));
   const origin = new URL(task.url).origin;
@@ -88,7 +93,7 @@ const OURS: Tool = {
     if (task.workload === "locustfile")
       return [...installedCommand(), "locust", "--python", pythonOfLocust(), ...locustArguments(task)];
     if (task.workload === "artillery-file")
-      return [...installedCommand(), "artillery", "run", "--workers", "1", "--quiet", writeArtilleryFile(task)];
+      return [...installedCommand(), "artillery", "run", "--workers", "1", "--quiet", artilleryFileOf(task)];
     const isScript = /^(script|site|list)-/.test(task.workload);
     const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
     return [...installedCommand(), "run", "--workers", "1", ...source];
@@ -201,7 +206,7 @@ const PEERS: readonly Tool[] = [
       "run",
       "--quiet",
       task.workload === "artillery-file"
-        ? writeArtilleryFile(task)
+        ? artilleryFileOf(task)
         : script(task, "artillery.yaml", artilleryScript(task, CONNECTIONS)),
     ],
     env: () => ({ ARTILLERY_DISABLE_TELEMETRY: "true" }),
@@ -214,13 +219,15 @@ export const TOOLS: readonly Tool[] = [OURS, ...PEERS];
 /** Returns the path of a tool's executable, or null if it is not installed. */
 export function findTool({ binary }: Pick<Tool, "binary">): string | null {
   if (binary === null) return process.execPath;
+  // No package has the current k6, and an older one on the PATH would give other figures.
+  if (binary === "k6") return process.env["K6"] || null;
   const places = [...PLACES, ...(process.env["PATH"] ?? "").split(delimiter)];
   return places.map((place) => join(place, binary)).find((path) => existsSync(path)) ?? null;
 }
 
 export function k6Path(): string {
   const path = findTool({ binary: "k6" });
-  if (path === null) throw new Error("k6 is not installed: bench/peers/install.sh k6");
+  if (path === null) throw new Error("This benchmark needs the variable K6, with the path of k6 2.4.");
   return path;
 }
 

@@ -1,10 +1,8 @@
 // Measures WebSocket echoes per CPU-second beside real k6 and a bare loop over the `ws` library, and the memory of idle
 // connections. The tools take turns against one server, and each figure covers the whole command.
 
-import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { installedCommand } from "../installed.ts";
@@ -13,6 +11,7 @@ import { hasFinished, measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 import { k6Path } from "../peers/tools.ts";
+import { type EchoServer, startEchoServer } from "./ws-server.ts";
 
 const require = createRequire(import.meta.url);
 const LOADSWARM = [...installedCommand(), "run", "--workers", "1"];
@@ -23,10 +22,7 @@ const MESSAGE = "m".repeat(100);
 const IDLE_CONNECTIONS = sized(10_000, 10);
 const GOALS = { timesK6: 4, shareOfBareLoop: 0.7, idleMB: 250 };
 
-interface Bench {
-  readonly url: string;
-  /** The server counts these, and the tools' own counts are not used. */
-  readonly counts: { messages: number; open: number; mostOpen: number };
+interface Bench extends Pick<EchoServer, "url" | "counts"> {
   /** Runs a command with a file of this name and text as its last argument. */
   run(argv: readonly string[], name: string, text: string): Promise<{ cpuSeconds: number; residentMB: number }>;
 }
@@ -40,20 +36,11 @@ export async function run(args: string[]): Promise<boolean> {
   });
   const pins = cores();
   pinSelfToTargetCore(pins);
-  const counts = { messages: 0, open: 0, mostOpen: 0 };
-  const server = new (require("ws").WebSocketServer)({ host: "127.0.0.1", port: 0, backlog: IDLE_CONNECTIONS });
-  server.on("connection", (socket: NodeJS.EventEmitter & { send(data: Buffer, options: object): void }) => {
-    counts.mostOpen = Math.max(counts.mostOpen, ++counts.open);
-    socket.on("close", () => counts.open--).on("error", () => {});
-    socket.on("message", (data: Buffer, binary: boolean) => {
-      counts.messages++;
-      socket.send(data, { binary });
-    });
-  });
-  await once(server, "listening");
+  using server = await startEchoServer();
+  const { url, counts } = server;
   const cwd = mkdtempSync(join(tmpdir(), "loadswarm-bench-ws-"));
   const bench: Bench = {
-    url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url,
     counts,
     async run(argv, name, source) {
       writeFileSync(join(cwd, name), source);
@@ -70,7 +57,6 @@ export async function run(args: string[]): Promise<boolean> {
     const isFast = !only.includes("echo") || (await compareEchoes(bench, rounds, seconds));
     return (!only.includes("memory") || (await measureIdle(bench))) && isFast;
   } finally {
-    server.close();
     rmSync(cwd, { recursive: true });
   }
 }
