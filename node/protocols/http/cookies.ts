@@ -11,6 +11,8 @@ import { trimmed } from "./grammar.ts";
 import { MAX_COOKIE_BYTES, MAX_COOKIES } from "./limits.ts";
 
 const MONTH = /jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec/i;
+/** This is above the number of cookies in a response, and each text may keep its response's head in memory. */
+const MAX_REMEMBERED = 32;
 
 interface Cookie {
   readonly name: string;
@@ -24,56 +26,83 @@ interface Cookie {
   readonly expiresAtMs: number;
 }
 
+/** What the attributes of a cookie say, whatever the URL and the time. A text is empty if its attribute is missing. */
+export interface Attributes {
+  readonly domain: string;
+  readonly path: string;
+  readonly isSecure: boolean;
+  readonly maxAgeSeconds: number | null;
+  readonly expiresAtMs: number | null;
+}
+
 export class CookieJar implements Cookies {
   /** The cookies are keyed by domain, path and name, in the order in which they were first set. */
   readonly #cookies = new Map<string, Cookie>();
   readonly #trustsLoopback: boolean;
 
-  /** `trustsLoopback` treats loopback as secure without TLS, as browsers and curl do. k6 and Artillery do not. */
+  /** `trustsLoopback` treats loopback as secure without TLS, as browsers, curl and k6 do. Artillery does not. */
   constructor(trustsLoopback = true) {
     this.#trustsLoopback = trustsLoopback;
   }
 
-  headerFor(url: URL): string | null {
+  /** Returns the cookies of a request in the order in which it sends them. */
+  sentTo(url: URL): readonly Cookie[] {
     const nowMs = Date.now();
-    const sent = [...this.#cookies.values()].filter(
-      (cookie) => cookie.expiresAtMs > nowMs && appliesTo(cookie, url) && (!cookie.isSecure || this.#isSecure(url)),
-    );
-    if (sent.length === 0) return null;
+    const { hostname, pathname } = url;
+    const sent: Cookie[] = [];
+    for (const cookie of this.#cookies.values())
+      if (cookie.expiresAtMs > nowMs && appliesTo(cookie, hostname, pathname) && (!cookie.isSecure || this.#isSecure(url)))
+        sent.push(cookie);
     // The sort is stable, so the older cookie comes first among those with equally long paths.
-    sent.sort((a, b) => b.path.length - a.path.length);
-    return sent.map(({ name, value }) => (name === "" ? value : `${name}=${value}`)).join("; ");
+    return sent.every(({ path }) => path === sent[0]!.path) ? sent : sent.sort((a, b) => b.path.length - a.path.length);
+  }
+
+  headerFor(url: URL): string | null {
+    const sent = this.sentTo(url);
+    return sent.length === 0 ? null : sent.map(({ name, value }) => (name === "" ? value : `${name}=${value}`)).join("; ");
   }
 
   store(url: URL, values: readonly string[]): void {
-    for (const value of values) {
-      const cookie = value.length > MAX_COOKIE_BYTES ? null : parse(value, url);
-      if (cookie !== null && (!cookie.isSecure || this.#isSecure(url))) this.#keep(cookie);
+    for (const text of values) {
+      if (text.length > MAX_COOKIE_BYTES) continue;
+      const pair = pairIn(text);
+      const equals = pair.indexOf("=");
+      const name = trimmed(equals < 0 ? "" : pair.slice(0, equals));
+      const value = trimmed(pair.slice(equals + 1));
+      const attributes = attributesOf(text.slice(pair.length));
+      if ((name !== "" || value !== "") && (!attributes.isSecure || this.#isSecure(url))) this.put(url, name, value, attributes);
     }
+  }
+
+  /** Stores a cookie that the caller has parsed, unless this URL may not set it for its domain. */
+  put(url: URL, name: string, value: string, attributes: Attributes): void {
+    const { hostname } = url;
+    const isHostOnly = attributes.domain === "";
+    const domain = isHostOnly ? hostname : attributes.domain.replace(/^\./, "").toLowerCase();
+    // A domain without a dot is a top-level domain or invalid, so the cookie is rejected.
+    if (domain !== hostname && (!domainMatches(hostname, domain) || !domain.includes("."))) return;
+    const path = attributes.path.startsWith("/") ? attributes.path : defaultPath(url.pathname);
+    const key = `${domain};${path};${name}`;
+    const nowMs = Date.now();
+    const expiresAtMs = expiryOf(attributes, nowMs);
+    // A target deletes a cookie by setting it again with an expiry in the past.
+    if (expiresAtMs <= nowMs) return void this.#cookies.delete(key);
+    this.#cookies.set(key, { name, value, domain, isHostOnly, path, isSecure: attributes.isSecure, expiresAtMs });
+    if (this.#cookies.size > MAX_COOKIES) this.#cookies.delete(this.#cookies.keys().next().value!);
   }
 
   #isSecure(url: URL): boolean {
     return url.protocol === "https:" || (this.#trustsLoopback && isLoopbackHost(url.hostname));
-  }
-
-  #keep(cookie: Cookie): void {
-    const key = `${cookie.domain};${cookie.path};${cookie.name}`;
-    // A target deletes a cookie by setting it again with an expiry in the past.
-    if (cookie.expiresAtMs <= Date.now()) {
-      this.#cookies.delete(key);
-      return;
-    }
-    this.#cookies.set(key, cookie);
-    if (this.#cookies.size > MAX_COOKIES) this.#cookies.delete(this.#cookies.keys().next().value!);
   }
 }
 
 /** Returns the value that these `set-cookie` headers give cookie `name`: null if deleted, undefined if not set. */
 export function valueSetBy(values: readonly string[], name: string): string | null | undefined {
   for (const text of values.toReversed()) {
-    const [pair = "", ...attributes] = text.split(";");
+    const pair = pairIn(text);
     const value = valueOfPair(pair, name);
-    if (value !== undefined) return expiryOf(attributesOf(attributes)) <= Date.now() ? null : value;
+    const nowMs = Date.now();
+    if (value !== undefined) return expiryOf(attributesOf(text.slice(pair.length)), nowMs) <= nowMs ? null : value;
   }
   return undefined;
 }
@@ -83,9 +112,15 @@ export function valueOfPair(pair: string, name: string): string | undefined {
   return equals >= 0 && trimmed(pair.slice(0, equals)) === name ? trimmed(pair.slice(equals + 1)) : undefined;
 }
 
-function appliesTo(cookie: Cookie, url: URL): boolean {
-  const isOfHost = cookie.isHostOnly ? url.hostname === cookie.domain : domainMatches(url.hostname, cookie.domain);
-  return isOfHost && pathMatches(url.pathname, cookie.path);
+/** Returns the name and value of a `set-cookie` header, which is all before its attributes. */
+export function pairIn(text: string): string {
+  const semicolon = text.indexOf(";");
+  return semicolon < 0 ? text : text.slice(0, semicolon);
+}
+
+function appliesTo(cookie: Cookie, host: string, path: string): boolean {
+  const isOfHost = cookie.isHostOnly ? host === cookie.domain : domainMatches(host, cookie.domain);
+  return isOfHost && pathMatches(path, cookie.path);
 }
 
 function domainMatches(host: string, domain: string): boolean {
@@ -96,55 +131,38 @@ function pathMatches(path: string, prefix: string): boolean {
   return path === prefix || (path.startsWith(prefix) && (prefix.endsWith("/") || path[prefix.length] === "/"));
 }
 
-/** Caches the last attributes, because a load balancer sets a cookie with the same ones in every response. */
-let latest = { attributes: "", found: new Map<string, string>() };
-
-/** Parses a `set-cookie` value. Returns null if the cookie is empty or this URL is not allowed to set it. */
-function parse(text: string, url: URL): Cookie | null {
-  const semicolon = text.indexOf(";");
-  const pair = semicolon < 0 ? text : text.slice(0, semicolon);
-  const equals = pair.indexOf("=");
-  const name = trimmed(equals < 0 ? "" : pair.slice(0, equals));
-  const value = trimmed(pair.slice(equals + 1));
-  if (name === "" && value === "") return null;
-  const attributes = text.slice(pair.length + 1);
-  if (attributes !== latest.attributes) latest = { attributes, found: attributesOf(attributes.split(";")) };
-  const { found } = latest;
-  const domain = found.get("domain")?.replace(/^\./, "").toLowerCase() ?? "";
-  const isSecure = found.has("secure");
-  // A domain without a dot is a top-level domain or invalid, so the cookie is rejected.
-  if (domain !== "" && domain !== url.hostname && (!domainMatches(url.hostname, domain) || !domain.includes(".")))
-    return null;
-  const path = found.get("path") ?? "";
-  return {
-    name,
-    value,
-    domain: domain === "" ? url.hostname : domain,
-    isHostOnly: domain === "",
-    path: path.startsWith("/") ? path : defaultPath(url.pathname),
-    isSecure,
-    expiresAtMs: expiryOf(found),
+/** Makes a parser of attributes remember its last results, because a site sets its cookies again and again in the same way. */
+export function remembering<T>(parse: (text: string) => T): (text: string) => T {
+  const results = new Map<string, T>();
+  return (text) => {
+    if (results.size > MAX_REMEMBERED) results.clear();
+    return results.getOrInsertComputed(text, parse);
   };
 }
 
-/** Maps lower-case attribute names to their values. If an attribute is repeated, the last one wins. */
-function attributesOf(attributes: readonly string[]): Map<string, string> {
+/** If an attribute is repeated, the last one wins. */
+const attributesOf = remembering((text): Attributes => {
   const found = new Map<string, string>();
-  for (const attribute of attributes) {
+  for (const attribute of text.split(";")) {
     const equals = attribute.indexOf("=");
     const name = trimmed(equals < 0 ? attribute : attribute.slice(0, equals)).toLowerCase();
     found.set(name, equals < 0 ? "" : trimmed(attribute.slice(equals + 1)));
   }
-  return found;
-}
-
-function expiryOf(attributes: ReadonlyMap<string, string>): number {
-  const maxAge = attributes.get("max-age");
-  if (maxAge !== undefined && /^-?\d{1,15}$/.test(maxAge)) return Date.now() + Number(maxAge) * 1000;
-  const date = attributes.get("expires") ?? "";
+  const maxAge = found.get("max-age") ?? "";
+  const date = found.get("expires") ?? "";
   // A cookie date needs a month name and a time (RFC 6265, 5.1.1). `Date.parse` alone would read "0" as the year 2000.
-  const expires = MONTH.test(date) && date.includes(":") ? Date.parse(date) : Number.NaN;
-  return Number.isNaN(expires) ? Number.POSITIVE_INFINITY : expires;
+  const expiresAtMs = MONTH.test(date) && date.includes(":") ? Date.parse(date) : Number.NaN;
+  return {
+    domain: found.get("domain")?.replace(/^\.$/, "") ?? "",
+    path: found.get("path") ?? "",
+    isSecure: found.has("secure"),
+    maxAgeSeconds: /^-?\d{1,15}$/.test(maxAge) ? Number(maxAge) : null,
+    expiresAtMs: Number.isNaN(expiresAtMs) ? null : expiresAtMs,
+  };
+});
+
+function expiryOf({ maxAgeSeconds, expiresAtMs }: Attributes, nowMs: number): number {
+  return maxAgeSeconds === null ? (expiresAtMs ?? Number.POSITIVE_INFINITY) : nowMs + maxAgeSeconds * 1000;
 }
 
 function defaultPath(path: string): string {

@@ -22,10 +22,10 @@ export const FIRST_BODY_BYTES = 1024;
  */
 export const SAMPLE_BYTES = 6144;
 
-/** A cookie jar holds at most this many cookies and then evicts the oldest. Browsers keep 180 per site. */
-export const MAX_COOKIES = 180;
+/** A cookie jar holds at most this many cookies and then evicts the oldest. RFC 6265, 6.1 asks for this many. */
+export const MAX_COOKIES = 3000;
 
-/** A cookie longer than this is not stored. RFC 6265, 6.1 requires at least this size. */
+/** A longer cookie is not stored, except by a k6 script. RFC 6265, 6.1 requires at least this size. */
 export const MAX_COOKIE_BYTES = 4096;
 
 /**

@@ -4,6 +4,7 @@ import type { Cookies } from "../../../../protocols/contract/driver.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import { IS_TOKEN } from "../../../../protocols/http/grammar.ts";
 import type { Vu } from "../vu/vu.ts";
+import { NOT_IN_VALUE, type ReceivedCookie, receivedOf, unquoted } from "./set-cookie.ts";
 
 export interface RequestCookie {
   readonly name: string;
@@ -12,21 +13,20 @@ export interface RequestCookie {
   readonly replace: boolean;
 }
 
-const NOT_IN_VALUE = /[^\x20-\x7e]|[";\\]/g;
+const ALL_NOT_IN_VALUE = new RegExp(NOT_IN_VALUE, "g");
 
 const stores = new WeakMap<object, CookieJar>();
 
 /** Implements `http.CookieJar`. The cookies are kept in `stores`, so that a script cannot access them directly. */
 export class ScriptJar {
   constructor() {
-    stores.set(this, new CookieJar(false));
+    stores.set(this, new CookieJar());
   }
 
   cookiesForURL(url: unknown): Record<string, string[]> {
-    const cookies = new Map<string, string[]>();
-    for (const [name, value] of pairsOf(stores.get(this)!.headerFor(urlOf(url))))
-      cookies.set(name, [...(cookies.get(name) ?? []), value]);
-    return Object.fromEntries(cookies);
+    const cookies: Record<string, string[]> = {};
+    for (const { name, value } of stores.get(this)!.sentTo(urlOf(url))) append(cookies, name, unquoted(value));
+    return cookies;
   }
 
   set(url: unknown, name: unknown, value: unknown, options?: unknown): boolean {
@@ -68,20 +68,10 @@ export function cookiesOf(vu: Vu, jar: unknown): Cookies {
 
 /** Stores `set-cookie` values in the form in which k6 sends them. Unlike a browser, k6 accepts secure cookies without TLS. */
 export function keep(jar: CookieJar, url: URL, values: readonly string[]): void {
-  const secure = url.protocol === "https:" ? url : new URL(`https://${url.host}${url.pathname}`);
   for (const text of values) {
     const cookie = receivedOf(text);
-    if (cookie !== null) jar.store(secure, [pairOf(cookie.name, cookie.value) + cookie.rest]);
+    if (cookie !== null) jar.put(url, cookie.name, quoted(cookie.value), cookie.attributes);
   }
-}
-
-/** Splits a `set-cookie` value. As in k6, a cookie is dropped if it has no name, or a character that it cannot hold. */
-function receivedOf(text: string): { name: string; value: string; rest: string } | null {
-  const semicolon = text.indexOf(";");
-  const pair = semicolon < 0 ? text : text.slice(0, semicolon);
-  const name = nameOf(pair);
-  const value = unquoted(pair.slice(pair.indexOf("=") + 1).trimEnd());
-  return name === null || value.search(NOT_IN_VALUE) >= 0 ? null : { name, value, rest: text.slice(pair.length) };
 }
 
 /** Builds the `cookie` header from the request's `own` cookies, followed by the jar's `stored` cookies. */
@@ -113,29 +103,47 @@ export function pairsOf(header: string | null | undefined): [string, string][] {
 const NO_EXPIRY = -6795364578871;
 
 export function responseCookiesOf(values: readonly string[]): Record<string, object[]> {
-  const cookies = new Map<string, object[]>();
-  for (const received of values.map(receivedOf)) {
-    if (received === null) continue;
-    const { name, value } = received;
-    const rest = received.rest.split(";");
-    const attributes = new Map(rest.map((each) => [each.split("=", 1)[0]!.trim().toLowerCase(), valueOf(each)]));
-    const maxAge = /^-?\d+$/.test(attributes.get("max-age") ?? "") ? Number(attributes.get("max-age")) : null;
-    const expires = Date.parse(attributes.get("expires") ?? "");
-    const cookie = {
-      name,
-      value,
-      domain: attributes.get("domain") ?? "",
-      path: attributes.get("path") ?? "",
-      http_only: attributes.has("httponly"),
-      secure: attributes.has("secure"),
-      max_age: maxAge === null ? 0 : maxAge > 0 ? maxAge : -1,
-      expires: Number.isNaN(expires) ? NO_EXPIRY : expires,
-    };
-    // Add the camel-case names that k6's type definitions declare, although k6 itself only has the snake-case ones.
-    Object.defineProperties(cookie, { httpOnly: { value: cookie.http_only }, maxAge: { value: cookie.max_age } });
-    cookies.set(name, [...(cookies.get(name) ?? []), cookie]);
+  const cookies: Record<string, object[]> = {};
+  for (const cookie of values.map(receivedOf)) if (cookie !== null) append(cookies, cookie.name, new ResponseCookie(cookie));
+  return cookies;
+}
+
+class ResponseCookie {
+  name: string;
+  value: string;
+  domain: string;
+  path: string;
+  http_only: boolean;
+  secure: boolean;
+  max_age: number;
+  expires: number;
+
+  constructor({ name, value, attributes }: ReceivedCookie) {
+    const { maxAgeSeconds } = attributes;
+    this.name = name;
+    this.value = value;
+    this.domain = attributes.domain;
+    this.path = attributes.path;
+    this.http_only = attributes.isHttpOnly;
+    this.secure = attributes.isSecure;
+    this.max_age = maxAgeSeconds === null ? 0 : maxAgeSeconds > 0 ? maxAgeSeconds : -1;
+    this.expires = attributes.expiresAtMs ?? NO_EXPIRY;
   }
-  return Object.fromEntries(cookies);
+
+  // k6's type definitions declare these two names, although k6 itself has only the ones above.
+  get httpOnly(): boolean {
+    return this.http_only;
+  }
+
+  get maxAge(): number {
+    return this.max_age;
+  }
+}
+
+function append<T>(lists: Record<string, T[]>, name: string, item: T): void {
+  if (Object.hasOwn(lists, name)) lists[name]!.push(item);
+  else if (name !== "__proto__") lists[name] = [item];
+  else Object.defineProperty(lists, name, { value: [item], writable: true, enumerable: true, configurable: true });
 }
 
 function nameOf(pair: string): string | null {
@@ -147,12 +155,12 @@ function valueOf(pair: string): string {
   return pair.includes("=") ? unquoted(pair.slice(pair.indexOf("=") + 1).trim()) : "";
 }
 
-const unquoted = (value: string): string => /^"(.*)"$/.exec(value)?.[1] ?? value;
+/** As in k6, a value with a space or a comma is sent in quotes. */
+const quoted = (value: string): string => (value.includes(" ") || value.includes(",") ? `"${value}"` : value);
 
-/** As in k6, characters that a cookie cannot hold are dropped, and a value with a space or a comma is quoted. */
+/** As in k6, characters that a cookie cannot hold are dropped. */
 function pairOf(name: string, value: string): string {
-  const valid = value.replace(NOT_IN_VALUE, "");
-  return `${name.replace(/[\r\n]/g, "-")}=${/[ ,]/.test(valid) ? `"${valid}"` : valid}`;
+  return `${name.replace(/[\r\n]/g, "-")}=${quoted(value.replace(ALL_NOT_IN_VALUE, ""))}`;
 }
 
 function attributeOf(key: string, value: unknown): string {

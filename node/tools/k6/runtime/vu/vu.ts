@@ -202,7 +202,7 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   jar(): CookieJar {
-    return (this.cookies ??= new CookieJar(false));
+    return (this.cookies ??= new CookieJar());
   }
 
   log(level: "debug" | "info" | "warn" | "error", text: string): void {
