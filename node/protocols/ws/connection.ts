@@ -87,7 +87,7 @@ export class Connection implements FrameSink {
       count.end();
       if (this.#timer !== null) clearTimeout(this.#timer);
       // Let the reader first deliver the compressed messages that it has queued, one per tick.
-      if (this.#reader?.writableLength) setImmediate(() => this.#lose(CLOSED));
+      if (this.#reader?.isBusy) setImmediate(() => this.#lose(CLOSED));
       else this.#lose(CLOSED);
     });
   }
@@ -146,13 +146,14 @@ export class Connection implements FrameSink {
     this.#socket.destroy();
   }
 
-  onFrame(opcode: number, payload: Buffer): void {
+  onMessage(bytes: Buffer, from: number, to: number, isBinary: boolean): void {
+    if (this.state !== "closed") this.listener!.onMessage(bytes, from, to, isBinary);
+  }
+
+  onControl(isPing: boolean, payload: Buffer): void {
     if (this.state === "closed") return;
-    if (opcode === TEXT || opcode === BINARY)
-      return this.listener!.onMessage(payload, 0, payload.length, opcode === BINARY);
-    if (opcode === PING && this.state === "open" && this.backlogBytes < MAX_BACKLOG_BYTES)
-      this.#write(frameOf(PONG, payload));
-    this.listener!.onControl(opcode === PING, payload.toString("latin1"));
+    if (isPing && this.state === "open" && this.backlogBytes < MAX_BACKLOG_BYTES) this.#write(frameOf(PONG, payload));
+    this.listener!.onControl(isPing, payload.toString("latin1"));
   }
 
   onCloseFrame(code: number, reason: string): void {

@@ -63,7 +63,8 @@ export class Handshake implements ResponseSink {
   }
 
   values(name: string): string[] {
-    return this.headers.filter((_, i) => i % 2 === 1 && this.headers[i - 1]!.toLowerCase() === name);
+    const isNamed = (given: string): boolean => given.length === name.length && given.toLowerCase() === name;
+    return this.headers.filter((_, i) => i % 2 === 1 && isNamed(this.headers[i - 1]!));
   }
 
   /** Returns the request as Latin-1 text, or the reason why it cannot be sent. */

@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Receiver, Sender } from "ws";
 import { deflated } from "../../../node/protocols/ws/deflate.ts";
-import { BINARY, frameOf, FrameReader, PING } from "../../../node/protocols/ws/frames.ts";
+import { BINARY, frameOf, FrameReader, PING, PONG, TEXT } from "../../../node/protocols/ws/frames.ts";
 import { MAX_MESSAGE_BYTES, MAX_MESSAGE_PIECES } from "../../../node/protocols/ws/limits.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -20,7 +20,8 @@ function read(stream, random, isCompressed = false) {
   const seen = [];
   const reader = new FrameReader(
     {
-      onFrame: (opcode, payload) => seen.push([opcode, payload]),
+      onMessage: (bytes, from, to, isBinary) => seen.push([isBinary ? BINARY : TEXT, Buffer.from(bytes.subarray(from, to))]),
+      onControl: (isPing, payload) => seen.push([isPing ? PING : PONG, payload]),
       onViolation: (code, flaw) => seen.push([code, flaw]),
     },
     isCompressed,

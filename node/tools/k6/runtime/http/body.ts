@@ -73,12 +73,14 @@ function oneLine(text: string): string {
 
 type Compressor = (body: Buffer) => Buffer;
 
+/** This level gives bodies of the size of k6's. A lower one would be faster, but send more bytes. */
+const DEFLATE = { level: 5 };
 /** Use k6's Brotli quality. Node's default quality is a hundred times slower. */
 const BROTLI = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
 
 const COMPRESSORS: ReadonlyMap<string, Compressor> = new Map<string, Compressor>([
-  ["gzip", (body) => gzipSync(body)],
-  ["deflate", (body) => deflateSync(body)],
+  ["gzip", (body) => gzipSync(body, DEFLATE)],
+  ["deflate", (body) => deflateSync(body, DEFLATE)],
   ["zstd", (body) => zstdCompressSync(body)],
   ["br", (body) => brotliCompressSync(body, BROTLI)],
 ]);

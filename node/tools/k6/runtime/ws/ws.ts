@@ -1,9 +1,11 @@
 // The module `k6/ws`. Its `connect` blocks the VU, and runs the socket's handlers and timers until the socket closes.
 
+import { AsyncLocalStorage } from "node:async_hooks";
+import { owners } from "../../../../engine/javascript/owners.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { CLOSED_ABRUPTLY, type Closure } from "../../../../protocols/ws/connection.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
-import { resume, type Steps, suspend } from "../contract.ts";
+import { claim, isSuspended, resume, type Steps, suspend } from "../contract.ts";
 import { responseHeadersOf } from "../http/headers.ts";
 import { CANCELLED, Delay } from "../vu/event-loop.ts";
 import { errorOf, type Handler, Handlers } from "../vu/handlers.ts";
@@ -64,11 +66,7 @@ class SocketLoop {
     try {
       yield setUp(this.#socket());
       yield* this.#handlers.emit("open");
-      while (this.#closeCode === null) {
-        const event = link.next();
-        if (event === undefined) yield this.#wait();
-        else yield* this.#handle(event);
-      }
+      while (this.#closeCode === null) yield this.#serve();
       while (link.isHolding) yield this.#wait();
     } catch (error) {
       if (!link.isEnded) yield* this.#close(CODES.GOING_AWAY);
@@ -85,14 +83,36 @@ class SocketLoop {
     return suspend(new Promise<void>((resolve) => (this.#wake = resolve)));
   }
 
-  *#handle(event: LinkEvent): Steps<void> {
+  /** Handles events as they come, without a promise for each, until a handler blocks or the socket closes. */
+  #serve(): unknown {
+    const link = this.#link;
+    if (link.isEnded) throw CANCELLED;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const serve = (): void => {
+      try {
+        while (this.#closeCode === null && !link.isEnded) {
+          const event = link.next();
+          if (event === undefined) return void (this.#wake = wake);
+          if (isSuspended(this.#handle(event))) return resolve(claim());
+        }
+        resolve(undefined);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    // A package finds its VU in the asynchronous context, which no promise carries here.
+    const wake = owners.getStore() === undefined ? serve : AsyncLocalStorage.bind(serve);
+    serve();
+    return suspend(promise);
+  }
+
+  #handle(event: LinkEvent): unknown {
     this.#vu.loop.markActive();
-    if (event.type === "message") {
-      this.#link.count("ws_msgs_received");
-      yield* this.#handlers.emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data);
-    } else if (event.type === "task") yield event.run();
-    else if (event.type === "closed") yield* this.#onClosed(event.closure);
-    else yield* this.#handlers.emit(event.type);
+    if (event.type === "task") return event.run();
+    if (event.type === "closed") return resume(this.#onClosed(event.closure));
+    if (event.type !== "message") return resume(this.#handlers.emit(event.type));
+    this.#link.count("ws_msgs_received");
+    return resume(this.#handlers.emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data));
   }
 
   *#onClosed(closure: Closure): Steps<void> {
