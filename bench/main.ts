@@ -32,8 +32,8 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     load: () => import("./features/features.ts"),
   },
   site: {
-    help: `Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 90 s a row.
-      --only site-visit,list-length,…  --rounds 3  --seconds 5
+    help: `Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 35 s a row.
+      --only site-visit,list-length,…  --rounds 3  --seconds 3
       --only also takes script-long, script-changing and script-repeating.`,
     load: async () => ({ run: (await import("./peers/command.ts")).runSite }),
   },
@@ -155,12 +155,12 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     load: () => import("./data.ts"),
   },
   ws: {
-    help: `Compare WebSocket echoes with k6 and a bare loop over the library, and measure idle connections.
+    help: `Compare a plan's WebSocket echoes with k6 and a bare loop over the library, and measure idle connections.
       --only echo,memory  --rounds 3  --seconds 15`,
     load: () => import("./protocols/ws.ts"),
   },
   grpc: {
-    help: `Compare unary gRPC calls with k6.
+    help: `Compare a plan's unary gRPC calls with k6.
       --rounds 3  --seconds 20`,
     load: () => import("./protocols/grpc.ts"),
   },
@@ -189,8 +189,8 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
     load: () => import("./libraries/compare.ts"),
   },
   locust: {
-    help: `Compare a locustfile with plain Locust in CPU time, time to the first request and memory.
-      --only Http,Fast,memory,messages  --rounds 3  --seconds 10  --users 60`,
+    help: `Compare a locustfile with plain Locust in memory and in the time of a custom message.
+      --only memory,messages  --rounds 3  --seconds 10  --users 60`,
     load: () => import("./locust/compare.ts"),
   },
   jmeter: {
@@ -224,6 +224,8 @@ function usage(): string {
       `  ${`${name} ${positionals}`.padEnd(10)}  ${help.replaceAll(/\n +/g, `\n${indent}`)}`,
   );
   return `npm run bench [-- BENCHMARK] [OPTIONS]
+
+The variable K6 names the program of k6 2.4.
 
 ${entries.join("\n")}
 

@@ -2,7 +2,7 @@
 
 import { installedCommand } from "../installed.ts";
 import { count, readOptions, someOf } from "../options.ts";
-import { inTurns, type TimedCommand } from "../peers/in-turns.ts";
+import { inTurns, ratiosOf, type TimedCommand } from "../peers/in-turns.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median, withRange } from "../peers/results.ts";
 import { write } from "../peers/scripts.ts";
@@ -65,7 +65,7 @@ export async function run(args: string[]): Promise<boolean> {
       );
       const warmUpSeconds = row.warmUpSeconds ?? WARM_UP_SECONDS;
       const [ours, theirs] = await inTurns(commands, seconds, counter, { rounds, warmUpSeconds });
-      const ratios = ours!.byRound.map((speed, round) => speed / theirs!.byRound[round]!);
+      const ratios = ratiosOf(ours!, theirs!);
       const isMissed = median(ratios) < row.goal;
       isMet &&= !isMissed;
       console.log(`| ${row.title} | ${withRange(ratios, 2)} | ${row.goal}${isMissed ? ", missed" : ""} |`);

@@ -30,7 +30,7 @@ export interface Tool {
 /** Users pause for a random time up to this, so that they do not move in step. */
 const MAX_PAUSE_MS = 2000;
 const BIN = join(process.env["LOADSWARM_BENCH"] ?? join(homedir(), ".cache/loadswarm-bench"), "bin");
-const K6 = findTool({ binary: "k6" }) ?? join(BIN, "k6");
+const K6 = findTool({ binary: "k6" }) ?? "";
 const JMETER_JAR = join(JMETER.home, "bin/ApacheJMeter.jar");
 
 const read = (folder: string, name: string): string => readFileSync(join(folder, name), "utf8");

@@ -1,5 +1,4 @@
-// Compares `loadswarm locust` with plain Locust in the same Python: CPU time, the time to the first request, memory,
-// and the round trip of a custom message.
+// Compares `loadswarm locust` with plain Locust in the same Python in memory and in the round trip of a custom message.
 
 import { spawn } from "node:child_process";
 import { homedir } from "node:os";
@@ -13,7 +12,7 @@ import { Target } from "../peers/target.ts";
 
 const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
 const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [...installedCommand(), "locust"] };
-/** Requests count only after this time, because starting is measured separately. */
+/** A run lasts this much longer, because its users must first start. */
 const WARMUP_SECONDS = 2;
 const WAITING_USERS = sized(10_000, 10);
 
@@ -22,55 +21,28 @@ type Tool = keyof typeof TOOLS;
 interface Running {
   /** Returns the requests that nginx has served for this run. */
   requests(): Promise<number>;
-  cpuSeconds(): number;
   residentMB(): number;
-  readonly firstRequestMs: number;
 }
 
 /** Calls `observe` once the first request has arrived, and waits for the end of the run. */
 async function running<T>(target: Target, tool: Tool, args: string, observe: (run: Running) => Promise<T>): Promise<T> {
   let others = await target.counted();
   const requests = async (): Promise<number> => (await target.counted()) - ++others;
-  let [cpuSeconds, residentMB] = [(): number => 0, 0];
+  let residentMB = 0;
   const argv = [...TOOLS[tool], "--headless", "--only-summary", "-H", target.urls.plain, ...args.split(" ")];
-  const startMs = performance.now();
   const ended = measure({ argv, cwd: import.meta.dirname, env: { LOADSWARM_PYTHON: PYTHON } }, 300_000, {
-    onStart: (read) => (cpuSeconds = read),
     onMemory: (now) => (residentMB = now),
   });
   while ((await requests()) === 0) {
     const early = await Promise.race([ended, sleep(20)]);
     if (early !== undefined) throw new Error(`${tool} sent no request: ${early.output}`);
   }
-  const firstRequestMs = performance.now() - startMs;
-  const result = await observe({ requests, cpuSeconds, residentMB: () => residentMB, firstRequestMs });
+  const result = await observe({ requests, residentMB: () => residentMB });
   await ended;
   return result;
 }
 
 const median = (values: number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1]!;
-
-async function compareCpu(target: Target, users: string, rounds: number, seconds: number): Promise<void> {
-  const results = { Locust: [], loadswarm: [] } as Record<Tool, { rate: number; firstRequestMs: number }[]>;
-  for (let round = 0; round < rounds; round++) {
-    for (const tool of Object.keys(TOOLS) as Tool[]) {
-      const args = `-u 20 -r 20 -t ${WARMUP_SECONDS + seconds + 3}s ${users}`;
-      const result = await running(target, tool, args, async ({ requests, cpuSeconds, firstRequestMs }) => {
-        await sleep(1000 * WARMUP_SECONDS);
-        const [before, cpuBefore] = [await requests(), cpuSeconds()];
-        await sleep(1000 * seconds);
-        return { rate: ((await requests()) - before) / (cpuSeconds() - cpuBefore), firstRequestMs };
-      });
-      results[tool].push(result);
-    }
-  }
-  for (const [tool, all] of Object.entries(results)) {
-    const [rate, firstMs] = [median(all.map((one) => one.rate)), median(all.map((one) => one.firstRequestMs))];
-    console.log(`${users}, ${tool}: ${rate.toFixed(0)} requests per CPU-second, first after ${firstMs.toFixed(0)} ms`);
-  }
-  const ratios = results.loadswarm.map(({ rate }, round) => rate / results.Locust[round]!.rate);
-  console.log(`${users}: ${median(ratios).toFixed(2)} x Locust (${ratios.map((one) => one.toFixed(2)).join(", ")})`);
-}
 
 async function compareMemory(target: Target, seconds: number): Promise<void> {
   const residentOf = (tool: Tool, users: number, lastsSeconds: number): Promise<number> =>
@@ -140,7 +112,7 @@ async function compareMessages(target: Target, users: number, rounds: number, se
 
 export async function run(args: string[]): Promise<void> {
   const { only, rounds, seconds, users } = readOptions(args, {
-    only: someOf(["Http", "Fast", "memory", "messages"]),
+    only: someOf(["memory", "messages"]),
     rounds: count(3),
     seconds: count(10),
     users: count(60, 3),
@@ -149,8 +121,7 @@ export async function run(args: string[]): Promise<void> {
   try {
     for (const name of only) {
       if (name === "memory") await compareMemory(target, seconds);
-      else if (name === "messages") await compareMessages(target, users, rounds, seconds);
-      else await compareCpu(target, name, rounds, seconds);
+      else await compareMessages(target, users, rounds, seconds);
     }
   } finally {
     await target.stop();

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { among, anyText, count, readOptions, someOf } from "../options.ts";
 import { chart } from "./chart.ts";
 import { compare } from "./compare.ts";
-import { inTurns } from "./in-turns.ts";
+import { inTurns, ratiosOf, type Speed } from "./in-turns.ts";
 import { enterLoopbackOnly } from "./loopback-only.ts";
 import { measure } from "./measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "./pin.ts";
@@ -62,7 +62,7 @@ export async function runRow([name = "", ...rest]: string[]): Promise<void> {
 /** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
 export async function runSite(args: string[]): Promise<void> {
   const only = someOf([...SITE_WORKLOADS, ...RECORDED], SITE_WORKLOADS);
-  const { only: workloads, rounds, seconds } = readOptions(args, { only, rounds: ROUNDS, seconds: count(5) });
+  const { only: workloads, rounds, seconds } = readOptions(args, { only, rounds: ROUNDS, seconds: count(3) });
   const tools = [OURS, "k6"].map((name) => TOOLS.find((tool) => tool.name === name)!);
   const pins = cores();
   pinSelfToTargetCore(pins);
@@ -80,18 +80,15 @@ export async function runSite(args: string[]): Promise<void> {
       });
       // The first start fills the compile cache.
       if (workload === workloads[0]) await measure(commands[0]!(1), 60_000);
-      const speeds = await Array.fromAsync({ length: rounds }, () => inTurns(commands, seconds, target));
+      const [ours, k6] = (await inTurns(commands, seconds, target, { rounds })) as [Speed, Speed];
       // nginx counts each of these uploads twice (see `writeSite`).
       const counted = workload === "site-upload" ? 2 : 1;
       const cells = [
         title,
-        withRange(speeds.map(([ours]) => ours!.perCpuSecond / counted)),
-        withRange(
-          speeds.map(([ours, k6]) => ours!.perCpuSecond / k6!.perCpuSecond),
-          2,
-        ),
-        withRange(speeds.map(([ours]) => ours!.peakMB)),
-        withRange(speeds.map(([, k6]) => k6!.peakMB)),
+        withRange(ours.byRound.map((speed) => speed / counted)),
+        withRange(ratiosOf(ours, k6), 2),
+        Math.round(ours.peakMB),
+        Math.round(k6.peakMB),
       ];
       console.log(`| ${cells.join(" | ")} |`);
     }

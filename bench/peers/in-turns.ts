@@ -66,6 +66,10 @@ export async function inTurns(
   });
 }
 
+export function ratiosOf(ours: Speed, theirs: Speed): number[] {
+  return ours.byRound.map((speed, round) => speed / theirs.byRound[round]!);
+}
+
 /** Waits until the target has served what was on its way, and returns its count without these requests for it. */
 async function settledCount(target: Counter): Promise<number> {
   for (let asked = 1, last = -1; ; asked++) {

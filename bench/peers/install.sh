@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Installs the load generators that `npm run bench` compares with into ${LOADSWARM_BENCH:-~/.cache/loadswarm-bench}/bin.
 # Arguments select some of them by name, and tools that are already installed are kept. It needs apt-get for nginx, wrk,
-# ab, h2load and hey, micromamba for k6, npm for autocannon and artillery, and Python for locust. None of these package
+# ab, h2load and hey, npm for autocannon and artillery, and Python for locust. None of these package
 # vegeta or oha, so they are built from source with Go and Rust.
+# No package has the current k6, so the variable K6 names its program.
 # Versions are pinned so that figures from different days are comparable.
 set -uo pipefail
 root="${LOADSWARM_BENCH:-$HOME/.cache/loadswarm-bench}"
@@ -22,11 +23,6 @@ from_go() {
   quietly go mod download "$2@$3" || return
   dir="$(go mod download -json "$2@$3" | sed -n 's/^\t"Dir": "\(.*\)",*$/\1/p')"
   (cd "$dir" && quietly go build -p 1 -o "$bin/$1" .)
-}
-
-from_conda() {
-  [ -x "$bin/$1" ] && return
-  quietly micromamba create -y -p "$root/$1" --override-channels -c conda-forge "$1=$2" && ln -sfn "$root/$1/bin/$1" "$bin/$1"
 }
 
 from_cargo() {
@@ -51,16 +47,15 @@ get() {
     ab) from_debian ab apache2-utils ;;
     h2load) from_debian h2load nghttp2-client ;;
     vegeta) from_go vegeta github.com/tsenart/vegeta/v12 v12.12.0 ;;
-    k6) from_conda k6 1.2.3 ;;
     oha) from_cargo oha 1.16.0 ;;
     autocannon) from_npm autocannon 9.0.0 ;;
     artillery) from_npm artillery 2.0.34 ;;
-    locust) from_python locust 2.47.0 ;;
+    locust) from_python locust 2.49.0 ;;
     *) echo "unknown: $1" >>"$log" && return 1 ;;
   esac
 }
 
-[ $# -gt 0 ] || set -- nginx wrk ab h2load hey vegeta autocannon locust artillery k6 oha
+[ $# -gt 0 ] || set -- nginx wrk ab h2load hey vegeta autocannon locust artillery oha
 missing=0
 for tool in "$@"; do
   if get "$tool"; then echo "$tool: here"; else echo "$tool: could not be installed, see $log" >&2; missing=1; fi

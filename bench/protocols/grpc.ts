@@ -1,5 +1,5 @@
-// Measures unary gRPC calls per CPU-second beside real k6, as a plan and as the same script. The tools take turns against
-// one server, and each figure covers the whole command.
+// Measures a plan's unary gRPC calls per CPU-second beside real k6. The tools take turns against one server, and each figure
+// covers the whole command.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { installedCommand } from "../installed.ts";
 import { count, readOptions } from "../options.ts";
 import { hasFinished, measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
-import { median } from "../peers/results.ts";
+import { median, withRange } from "../peers/results.ts";
 import { k6Path } from "../peers/tools.ts";
 import { PROTO, startGrpcServer, TEXT } from "./grpc-server.ts";
 
@@ -63,7 +63,6 @@ export async function run(args: string[]): Promise<boolean> {
   const tools = [
     { name: "plan", argv: [...LOADSWARM, "plan.json"], figures: [] as number[] },
     { name: "k6", argv: [...K6, "script.js"], figures: [] as number[] },
-    { name: "script", argv: [...LOADSWARM, "script.js"], figures: [] as number[] },
   ] as const;
   try {
     for (let round = 0; round < rounds; round++) {
@@ -81,15 +80,9 @@ export async function run(args: string[]): Promise<boolean> {
   }
   const each = tools.map(({ name, figures }) => `${name} ${Math.round(median(figures)).toLocaleString("en-US")}`);
   console.log(`Unary gRPC calls per CPU-second: ${each.join(", ")}`);
-  const [plan, k6, script] = tools;
-  const results = [plan, script].map(({ name, figures }) => {
-    const ratios = figures.map((figure, round) => figure / k6.figures[round]!);
-    const isMet = median(ratios) >= GOAL_TIMES_K6;
-    const all = ratios.map((ratio) => ratio.toFixed(2)).join(" ");
-    console.log(
-      `  ${name} to k6: ${median(ratios).toFixed(2)} x (${all}), goal ${GOAL_TIMES_K6} x${isMet ? "" : " MISSED"}`,
-    );
-    return isMet;
-  });
-  return results.every(Boolean);
+  const [plan, k6] = tools;
+  const ratios = plan.figures.map((figure, round) => figure / k6.figures[round]!);
+  const isMet = median(ratios) >= GOAL_TIMES_K6;
+  console.log(`  plan to k6: ${withRange(ratios, 2)} x, goal ${GOAL_TIMES_K6} x${isMet ? "" : " MISSED"}`);
+  return isMet;
 }

@@ -1,4 +1,4 @@
-// Measures WebSocket echoes per CPU-second beside real k6 and a bare loop over the `ws` library, and the memory of idle
+// Measures a plan's WebSocket echoes per CPU-second beside real k6 and a bare loop over the `ws` library, and the memory of idle
 // connections. The tools take turns against one server, and each figure covers the whole command.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -91,7 +91,6 @@ function echoTools(url: string, seconds: number): Record<string, Parameters<Benc
       "plan.json",
       JSON.stringify({ name: "echo", target: url, scenarios: { load: { ...load, flow } } }),
     ],
-    script: [LOADSWARM, "script.js", script],
     k6: [K6, "k6.js", script],
     "bare loop": [[process.execPath], "bare.cjs", bareLoop],
   };
@@ -109,16 +108,16 @@ async function compareEchoes(bench: Bench, rounds: number, seconds: number): Pro
   }
   const each = [...figures].map(([name, all]) => `${name} ${Math.round(median(all)).toLocaleString("en-US")}`);
   console.log(`WebSocket echoes per CPU-second: ${each.join(", ")}`);
-  const compare = (ours: string, other: string, goal?: number): boolean => {
+  const compare = (ours: string, other: string, goal: number): boolean => {
     const ratios = figures.get(ours)!.map((figure, round) => figure / figures.get(other)![round]!);
-    const isMet = median(ratios) >= (goal ?? 0);
-    const verdict = goal === undefined ? "" : `, goal ${goal} x${isMet ? "" : " MISSED"}`;
+    const isMet = median(ratios) >= goal;
+    const verdict = `, goal ${goal} x${isMet ? "" : " MISSED"}`;
     const all = ratios.map((ratio) => ratio.toFixed(2)).join(" ");
     console.log(`  ${ours} to ${other}: ${median(ratios).toFixed(2)} x (${all})${verdict}`);
     return isMet;
   };
   const results = [compare("plan", "k6", GOALS.timesK6), compare("plan", "bare loop", GOALS.shareOfBareLoop)];
-  return compare("script", "k6") && results.every(Boolean);
+  return results.every(Boolean);
 }
 
 async function measureIdle(bench: Bench): Promise<boolean> {

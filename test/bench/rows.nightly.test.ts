@@ -1,8 +1,6 @@
 // Runs the benchmarks' further rows at the smallest size.
-// Needs: k6, wrk
 
 import { describe } from "node:test";
-import { findTool } from "../../bench/peers/tools.ts";
 import { chaosMissing } from "../chaos/testbed.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { prometheusMissing } from "../support/prometheus.ts";
@@ -13,8 +11,7 @@ import { natsMissing } from "../support/servers/nats.ts";
 import { rabbitMqMissing } from "../support/servers/rabbitmq.ts";
 import { itRunsEach, SMALL_RUNS } from "./small-runs.ts";
 
-const peerMissing = !["k6", "wrk"].every((binary) => findTool({ binary })) && "k6 or wrk is not installed";
 const serverMissing = prometheusMissing ?? redisMissing ?? kafkaMissing ?? natsMissing ?? rabbitMqMissing;
-const skip = !process.env["CI"] && (chaosMissing() ?? serverMissing ?? (peerMissing || JMETER.skip || LOCUST_2.skip));
+const skip = !process.env["CI"] && (chaosMissing() ?? serverMissing ?? (JMETER.skip || LOCUST_2.skip));
 
 describe("the benchmarks' further rows", { skip }, () => itRunsEach(SMALL_RUNS.rows));

@@ -1,5 +1,5 @@
 // Runs the benchmarks that need only servers at the smallest size.
-// Needs: cc
+// Needs: cc, wrk
 
 import { describe } from "node:test";
 import { findTool } from "../../bench/peers/tools.ts";
@@ -14,7 +14,7 @@ const missing =
   nginxMissing ??
   prometheusMissing ??
   redisMissing ??
-  (findTool({ binary: "cc" }) ? null : "cc is not installed") ??
+  (["cc", "wrk"].every((binary) => findTool({ binary })) ? null : "cc or wrk is not installed") ??
   (hasReleasedCommit() ? null : "the last release is not in this clone");
 const skip = !process.env["CI"] && (missing ?? DATABASES.skip);
 

@@ -16,19 +16,20 @@ const TIMEOUT_MS = 600_000;
  */
 export const SMALL_RUNS = {
   k6: {
-    "peers --only bare --tools loadswarm,wrk": "Bare GET…loadswarm #…wrk #",
+    "features --only cookies,ws,grpc-stream": "| Six cookies…| A gRPC stream of 20 messages | # (#–#) |",
     "row flow": "Three steps…loadswarm #…k6 #",
-    "site --only site-visit": "| A whole visit…| # (#–#) | # (#–#) | # (#–#) | # (#–#) |",
-    "limit --only plain": "plain: # (#–#) requests per CPU-second, # (#–#) x wrk, #",
+    "site --only site-visit": "| A whole visit…| # (#–#) | # (#–#) | # | # |",
     "scripts --only csv": "Streamed CSV loadswarm # (#–#), k6 # (#–#) ms of CPU time",
     "latency --only plain --tools loadswarm,k6": "plain loadswarm # # # plain k6 # # #",
     "agents --only one": "one: # (#–#) x k6's CPU time",
     "start --only one-vu": "k6 first request #…ratio first request #",
-    ws: "script to k6: # x…# idle WebSocket connections: # MB",
-    grpc: "plan to k6: # x…script to k6: # x",
+    ws: "plan to k6: # x…# idle WebSocket connections: # MB",
+    grpc: "plan to k6: # (#–#) x",
     browser: "a visit costs # (#–#) x k6's CPU time…median ttfb: loadswarm # ms, k6 # ms",
   },
   servers: {
+    "peers --only bare --tools loadswarm,wrk": "Bare GET…loadswarm #…wrk #",
+    "limit --only plain": "plain: # (#–#) requests per CPU-second, # (#–#) x wrk, #",
     "baseline --only bare": "bare # (#–#) x the baseline's",
     "packages --only plain": "no packages # (#–#) x the last release",
     journeys: "The nested flow keeps # of",
@@ -49,7 +50,7 @@ export const SMALL_RUNS = {
     "swarm --per-process 2": "4 agents in 2 processes…nginx # of # requests…verdict",
     "swarm --script --slower 2": "time slowed 2 times…nginx # of # requests…verdict",
   },
-  locust: { "locust --only Fast": "Fast: # x Locust" },
+  locust: { "features --only fast-http-user": "beside Locust | # (#–#) |" },
   console: { console: "charts: after # ms…an open console: # %" },
   node: {
     mqtt: "# idle MQTT connections: # MB",
@@ -62,21 +63,24 @@ export const SMALL_RUNS = {
   jmeter: { jmeter: "# x JMeter" },
   /** The nightly suite runs the rows that the others leave out. */
   rows: {
-    "peers --tools loadswarm,k6": "Bare GET…loadswarm #",
-    site: "| A whole visit…| # (#–#) |",
     "limit --only tls": "tls: # (#–#) requests per CPU-second",
     "baseline --only flow,script,site-visit": "site-visit # (#–#) x the baseline's",
-    "scripts --only memory,out,bundle": "Large bundle loadswarm #",
-    latency: "paused JMeter # # #",
-    "agents --only named,distinct,named-fast,typical": "typical: # (#–#) x k6's CPU time",
     start: "url loadswarm first request #",
     growth: "1 and 10 seconds # µs",
     memory: "locust: #/s of #/s",
     dashboards: "classic histograms…protocols, 15m # CPU-s",
     brokers: "redis # messages per CPU-second",
     libraries: "papaparse: # kB each",
-    "locust --only Http,memory,messages": "three agents: a message takes # x",
+    locust: "three agents: a message takes # x",
     "swarm --agents 3 --kill 1 --join 1 --files --seconds 12": "takeover # s…verdict",
+  },
+  rowsWithK6: {
+    "peers --tools loadswarm,k6": "Bare GET…loadswarm #",
+    site: "| A whole visit…| # (#–#) |",
+    "scripts --only memory,out,bundle": "Large bundle loadswarm #",
+    latency: "paused JMeter # # #",
+    "agents --only named,distinct,named-fast,typical": "typical: # (#–#) x k6's CPU time",
+    features: "| A plan, beside JMeter | # (#–#) |",
   },
 };
 
