@@ -15,9 +15,14 @@ export interface Restrictions {
 }
 
 /** These variables tune Node or are needed on Windows. None holds a secret. */
-const INHERITED = ["MALLOC_MMAP_THRESHOLD_", "SystemRoot", "TZ", "UV_THREADPOOL_SIZE"];
+const INHERITED = ["SystemRoot", "TZ", "UV_THREADPOOL_SIZE"];
 /** These name the trusted certificates. Node may parse all of those at its start, so only a sandbox with a network gets them. */
 const INHERITED_FOR_TLS = ["NODE_EXTRA_CA_CERTS", "NODE_USE_SYSTEM_CA", "SSL_CERT_DIR", "SSL_CERT_FILE"];
+/**
+ * A script allocates a buffer for each large body, and glibc reuses the memory of those below these sizes. With the agent's
+ * lower threshold (cli/heap.ts), the kernel would provide new pages for each, which takes a third of a request's CPU time.
+ */
+const MALLOC = { MALLOC_MMAP_THRESHOLD_: String(2 ** 20), MALLOC_TRIM_THRESHOLD_: String(32 * 2 ** 20) };
 
 const SOURCES = dirname(dirname(import.meta.dirname));
 /** In an installed package this is the folder of the bundles. */
@@ -47,6 +52,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
     ],
     env: Object.fromEntries([
       ...inherited,
+      ...Object.entries(MALLOC),
       ...Object.entries(hasNetwork ? trustVariables(process.env) : {}),
       ...cache.map((path) => ["NODE_COMPILE_CACHE", path]),
     ]),

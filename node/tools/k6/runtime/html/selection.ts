@@ -58,19 +58,21 @@ function forItems<T>(
   finish: (results: unknown[]) => T,
 ): T {
   if (typeof callback !== "function") throw new TypeError(`the argument to ${method}() must be a function`);
-  function* steps(): Steps {
-    const results: unknown[] = [];
-    for (const [index, item] of items.entries()) {
-      try {
-        results.push(yield (callback as Callback)(index, item));
-      } catch (error) {
-        // As in k6, `map` skips the items for which the callback throws.
-        if (method !== "map") throw error;
-      }
+  return resume(callForItems(method, items, callback as Callback, finish)) as T;
+}
+
+/** A generator that is declared inside a function would be a new type in each call, and keep the page in memory for long. */
+function* callForItems(method: string, items: readonly unknown[], callback: Callback, finish: (results: unknown[]) => unknown): Steps {
+  const results: unknown[] = [];
+  for (const [index, item] of items.entries()) {
+    try {
+      results.push(yield callback(index, item));
+    } catch (error) {
+      // As in k6, `map` skips the items for which the callback throws.
+      if (method !== "map") throw error;
     }
-    return finish(results);
   }
-  return resume(steps()) as T;
+  return finish(results);
 }
 
 export class Selection {
