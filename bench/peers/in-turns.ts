@@ -37,7 +37,7 @@ export async function inTurns(
   const measuredFromMs = performance.now() + 1000 * (testSeconds - 1) - rounds * roundMs;
   try {
     for (const run of runs) run.signal("SIGSTOP");
-    for (let round = -1; round < rounds; ) {
+    for (let round = -1; round < rounds;) {
       for (const run of runs) {
         const before = { requests: await target.counted(), cpuSeconds: run.cpuSecondsNow() };
         run.signal("SIGCONT");

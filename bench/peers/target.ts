@@ -185,7 +185,8 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1,
 
 /** Returns the directives that give six cookies new values in each response. */
 function sixCookies(expiryOf: (number: number) => string): string {
-  const directiveOf = (n: number): string => `add_header set-cookie "c${n}=$request_id; Path=/; ${expiryOf(n)}; HttpOnly";`;
+  const directiveOf = (n: number): string =>
+    `add_header set-cookie "c${n}=$request_id; Path=/; ${expiryOf(n)}; HttpOnly";`;
   return [1, 2, 3, 4, 5, 6].map(directiveOf).join(" ");
 }
 

@@ -51,7 +51,11 @@ export class CookieJar implements Cookies {
     const { hostname, pathname } = url;
     const sent: Cookie[] = [];
     for (const cookie of this.#cookies.values())
-      if (cookie.expiresAtMs > nowMs && appliesTo(cookie, hostname, pathname) && (!cookie.isSecure || this.#isSecure(url)))
+      if (
+        cookie.expiresAtMs > nowMs &&
+        appliesTo(cookie, hostname, pathname) &&
+        (!cookie.isSecure || this.#isSecure(url))
+      )
         sent.push(cookie);
     // The sort is stable, so the older cookie comes first among those with equally long paths.
     return sent.every(({ path }) => path === sent[0]!.path) ? sent : sent.sort((a, b) => b.path.length - a.path.length);
@@ -59,7 +63,9 @@ export class CookieJar implements Cookies {
 
   headerFor(url: URL): string | null {
     const sent = this.sentTo(url);
-    return sent.length === 0 ? null : sent.map(({ name, value }) => (name === "" ? value : `${name}=${value}`)).join("; ");
+    return sent.length === 0
+      ? null
+      : sent.map(({ name, value }) => (name === "" ? value : `${name}=${value}`)).join("; ");
   }
 
   store(url: URL, values: readonly string[]): void {
@@ -70,7 +76,8 @@ export class CookieJar implements Cookies {
       const name = trimmed(equals < 0 ? "" : pair.slice(0, equals));
       const value = trimmed(pair.slice(equals + 1));
       const attributes = attributesOf(text.slice(pair.length));
-      if ((name !== "" || value !== "") && (!attributes.isSecure || this.#isSecure(url))) this.put(url, name, value, attributes);
+      if ((name !== "" || value !== "") && (!attributes.isSecure || this.#isSecure(url)))
+        this.put(url, name, value, attributes);
     }
   }
 

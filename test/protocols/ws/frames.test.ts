@@ -20,7 +20,8 @@ function read(stream, random, isCompressed = false) {
   const seen = [];
   const reader = new FrameReader(
     {
-      onMessage: (bytes, from, to, isBinary) => seen.push([isBinary ? BINARY : TEXT, Buffer.from(bytes.subarray(from, to))]),
+      onMessage: (bytes, from, to, isBinary) =>
+        seen.push([isBinary ? BINARY : TEXT, Buffer.from(bytes.subarray(from, to))]),
       onControl: (isPing, payload) => seen.push([isPing ? PING : PONG, payload]),
       onViolation: (code, flaw) => seen.push([code, flaw]),
     },

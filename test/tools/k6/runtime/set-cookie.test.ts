@@ -58,7 +58,23 @@ describe("a script's cookies", () => {
 
   it("never make a header that cannot be sent, whatever the target sets", () => {
     const random = new Random(1);
-    const parts = ["a", "=", ";", " ", '"', ",", "\\", "\t", "\xe9", "Path=", "/", "Max-Age=", "9", "Expires=", "Domain="];
+    const parts = [
+      "a",
+      "=",
+      ";",
+      " ",
+      '"',
+      ",",
+      "\\",
+      "\t",
+      "\xe9",
+      "Path=",
+      "/",
+      "Max-Age=",
+      "9",
+      "Expires=",
+      "Domain=",
+    ];
     for (let i = 0; i < 5000; i++) {
       const header = `a${Array.from({ length: random.integer(1, 9) }, () => random.pick(parts)).join("")}`;
       const sent = sentAfter([header]);

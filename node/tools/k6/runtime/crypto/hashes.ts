@@ -21,7 +21,8 @@ const messageOf = (input: unknown): string | Buffer => (typeof input === "string
 function digestFor(algorithm: string, key?: Buffer): Digest {
   if (!ALGORITHMS.includes(algorithm)) throw new Error(`invalid algorithm: ${algorithm}`);
   if (algorithm === "md4")
-    return (message, form) => (key === undefined ? md4(bytesOf(message)) : hmacMd4(key, bytesOf(message))).toString(form);
+    return (message, form) =>
+      (key === undefined ? md4(bytesOf(message)) : hmacMd4(key, bytesOf(message))).toString(form);
   const name = algorithm.replace("_", "-");
   if (key === undefined) return (message, form) => hash(name, message, form);
   return (message, form) => createHmac(name, key).update(message).digest(form);

@@ -62,7 +62,12 @@ function forItems<T>(
 }
 
 /** A generator that is declared inside a function would be a new type in each call, and keep the page in memory for long. */
-function* callForItems(method: string, items: readonly unknown[], callback: Callback, finish: (results: unknown[]) => unknown): Steps {
+function* callForItems(
+  method: string,
+  items: readonly unknown[],
+  callback: Callback,
+  finish: (results: unknown[]) => unknown,
+): Steps {
   const results: unknown[] = [];
   for (const [index, item] of items.entries()) {
     try {

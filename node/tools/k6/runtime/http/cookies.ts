@@ -104,7 +104,8 @@ const NO_EXPIRY = -6795364578871;
 
 export function responseCookiesOf(values: readonly string[]): Record<string, object[]> {
   const cookies: Record<string, object[]> = {};
-  for (const cookie of values.map(receivedOf)) if (cookie !== null) append(cookies, cookie.name, new ResponseCookie(cookie));
+  for (const cookie of values.map(receivedOf))
+    if (cookie !== null) append(cookies, cookie.name, new ResponseCookie(cookie));
   return cookies;
 }
 

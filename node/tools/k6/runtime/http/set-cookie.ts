@@ -11,8 +11,12 @@ export interface ReceivedCookie {
 
 export const NOT_IN_VALUE = /[^\x20-\x7e]|[";\\]/;
 
+const ATTRIBUTE =
+  /;[ \t]*(?:(domain)|(path)|(secure)|(httponly)|(expires)|(max-age))(?:=([ !#-:<-[\]-~]*)| *)(?:\t[ \t]*)?(?=;|$)/gi;
+const MAX_AGE = /^(?:0+|[+-]\d{1,18}|[1-9]\d{0,17})$/;
 const MONTHS = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ");
-const DATE = /^(?:mon|tue|wed|thu|fri|sat|sun), +(\d\d)([ -])(\w{3})\2(\d{4}) +([01]?\d|2[0-3]):([0-5]\d):([0-5]\d) +(?:[a-z]{3,5}|[+-]0000)$/i;
+const DATE =
+  /^(?:mon|tue|wed|thu|fri|sat|sun), +(\d\d)([ -])(\w{3})\2(\d{4}) +([01]?\d|2[0-3]):([0-5]\d):([0-5]\d) +(?:[a-z]{3,5}|[+-]0000)$/i;
 
 /** Returns null for a cookie that has no name, or a character that it cannot hold. */
 export function receivedOf(text: string): ReceivedCookie | null {
@@ -39,27 +43,27 @@ const attributesOf = remembering((text): ReceivedCookie["attributes"] => {
     maxAgeSeconds: null as number | null,
     expiresAtMs: null as number | null,
   };
-  for (const attribute of text.split(";").map(trimmed)) {
-    const equals = attribute.indexOf("=");
-    const name = (equals < 0 ? attribute : attribute.slice(0, equals)).toLowerCase();
-    const value = attribute.slice(name.length + 1);
-    if (NOT_IN_VALUE.test(value)) continue;
-    if (name === "domain" || name === "path") found[name] = value;
-    else if (name === "secure") found.isSecure = true;
-    else if (name === "httponly") found.isHttpOnly = true;
-    else if (name === "expires") found.expiresAtMs = timeOf(value);
-    else if (name === "max-age" && /^(?:0+|[+-]\d{1,18}|[1-9]\d{0,17})$/.test(value)) found.maxAgeSeconds = Number(value);
+  for (let match; (match = ATTRIBUTE.exec(text)) !== null;) {
+    const value = match[7]?.trimEnd() ?? "";
+    if (match[1]) found.domain = value;
+    else if (match[2]) found.path = value;
+    else if (match[3]) found.isSecure = true;
+    else if (match[4]) found.isHttpOnly = true;
+    else if (match[5]) found.expiresAtMs = timeOf(value);
+    else if (MAX_AGE.test(value)) found.maxAgeSeconds = Number(value);
   }
   return found;
 });
 
 /** Go reads only two forms of a date, and takes every time zone as UTC. */
 function timeOf(text: string): number | null {
-  const [, day, , name = "", year, hours, minutes, seconds] = DATE.exec(text) ?? [];
-  const month = MONTHS.indexOf(name.toLowerCase());
-  const timeMs = Date.UTC(Number(year), month, Number(day), Number(hours), Number(minutes), Number(seconds));
+  const parts = DATE.exec(text);
+  if (parts === null) return null;
+  const numberAt = (group: number): number => Number.parseInt(parts[group]!, 10);
+  const [day, month, year] = [numberAt(1), MONTHS.indexOf(parts[3]!.toLowerCase()), numberAt(4)];
   // Go's zero time, in the year 1, means that there is no expiry.
-  if (year === "0001") return null;
+  if (month < 0 || day === 0 || year === 1) return null;
+  const timeMs = Date.UTC(year, month, day, numberAt(5), numberAt(6), numberAt(7));
   // A day that its month does not have would count into the next month.
-  return month >= 0 && Number(day) > 0 && timeMs < Date.UTC(Number(year), month + 1) ? timeMs : null;
+  return day <= 28 || timeMs < Date.UTC(year, month + 1) ? timeMs : null;
 }

@@ -116,16 +116,15 @@ for (const native of [
 versions.set(Array.from, function (...args) {
   const [items, callback, self] = args as [Iterable<unknown>, Callable | undefined, unknown];
   if (typeof callback !== "function" || this !== Array) return Reflect.apply(Array.from, this, args);
-  return resume(
-    (function* (): Steps {
-      const results: unknown[] = [];
-      for (const item of Symbol.iterator in Object(items) ? items : Array.from(items)) {
-        results.push(yield callback.call(self, item, results.length));
-      }
-      return results;
-    })(),
-  );
+  return resume(mapItems(items, callback, self));
 });
+
+function* mapItems(items: Iterable<unknown>, callback: Callable, self: unknown): Steps {
+  const results: unknown[] = [];
+  for (const item of Symbol.iterator in Object(items) ? items : Array.from(items))
+    results.push(yield callback.call(self, item, results.length));
+  return results;
+}
 
 for (const groupBy of [Object.groupBy, Map.groupBy] as Callable[]) {
   const repeated = repeatable(groupBy);
