@@ -177,8 +177,8 @@ const PEERS: readonly Tool[] = [
     workloads: ["bare", "flow", "json", "open", "script-typical", ...RECORDED, "script-given", ...SITE_WORKLOADS],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
-    // Without this, k6 1.2.3 offers no ML-KEM key share, so its handshakes would be less work than ours.
-    env: () => ({ GODEBUG: "tlsmlkem=1" }),
+    // With this, k6 agrees on the same key exchange as loadswarm, and not on P-384, which is more work.
+    env: () => ({ GODEBUG: "tlsmlkem=1,tlsdemote256ecc=0" }),
     versionArgs: ["version"],
   },
   {

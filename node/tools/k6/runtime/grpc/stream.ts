@@ -24,6 +24,8 @@ type Listener = (value: unknown, metadata: { readonly ts: number }) => unknown;
 /** The stream stops reading while this much waits for its listeners. Higher values would take more memory. */
 const MAX_UNREAD_MESSAGES = 1000;
 const MAX_UNREAD_BYTES = 1024 * 1024;
+/** Messages that a script writes one after another leave in one system call, up to this size. */
+const MAX_BATCH_BYTES = 16 * 1024;
 
 const NO_BODY = Buffer.alloc(0);
 const CLOSED: GrpcError = { code: numberOfCode("UNKNOWN"), message: "canceled by client (k6)", details: [] };
@@ -91,7 +93,8 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     this.#queuedBytes += bytes.length;
     this.#queue.push(bytes);
     this.#isEnded = !this.#rpc.requestStream;
-    this.#stream?.resume();
+    if (this.#queuedBytes > MAX_BATCH_BYTES) this.#stream?.resume();
+    else if (this.#queuedBytes === bytes.length) queueMicrotask(() => this.#stream?.resume());
   }
 
   end(): void {

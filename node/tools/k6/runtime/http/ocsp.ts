@@ -3,6 +3,18 @@
 // Loading the package `pkijs` instead takes about 80 ms of CPU time, which would stall a load thread.
 
 import type { Peer } from "../../../../net/socket.ts";
+import {
+  contentOf,
+  ENUMERATED,
+  EXPLICIT_0,
+  inside,
+  OCTET_STRING,
+  only,
+  SEQUENCE,
+  timeOf,
+  type Value,
+  valuesOf,
+} from "../crypto/der.ts";
 
 /** The times are seconds since 1970. */
 export interface Ocsp {
@@ -12,12 +24,6 @@ export interface Ocsp {
   readonly revoked_at: number;
   readonly revocation_reason: string;
   readonly status: string;
-}
-
-/** One value in DER. */
-interface Value {
-  readonly tag: number;
-  readonly content: Buffer;
 }
 
 const WITHOUT_TLS: Ocsp = {
@@ -47,11 +53,6 @@ const REASONS = [
   "aa_compromise",
 ];
 
-const OCTET_STRING = 0x04;
-const ENUMERATED = 0x0a;
-const GENERALIZED_TIME = 0x18;
-const SEQUENCE = 0x30;
-const EXPLICIT_0 = 0xa0;
 const STATUS_BY_TAG: Readonly<Record<number, string>> = { 0x80: "good", 0xa1: "revoked", 0x82: "unknown" };
 /** The DER encoding of OID 1.3.6.1.5.5.7.48.1.1, which marks a basic OCSP response. */
 const BASIC_RESPONSE = "2b0601050507300101";
@@ -97,37 +98,6 @@ function parse(bytes: Buffer): Ocsp {
   };
 }
 
-function valuesOf(bytes: Buffer): Value[] {
-  const values: Value[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const first = bytes.readUInt8(at + 1);
-    const from = at + 2 + (first < 0x80 ? 0 : first - 0x80);
-    const to = from + (first < 0x80 ? first : bytes.readUIntBE(at + 2, first - 0x80));
-    if (to > bytes.length) throw new RangeError();
-    values.push({ tag: bytes[at]!, content: bytes.subarray(from, to) });
-    at = to;
-  }
-  return values;
-}
-
-function contentOf(value: Value | undefined, tag: number): Buffer {
-  if (value?.tag !== tag) throw new RangeError();
-  return value.content;
-}
-
-function inside(value: Value | undefined, tag: number): Value[] {
-  return valuesOf(contentOf(value, tag));
-}
-
-function only(values: readonly Value[]): Value {
-  if (values.length !== 1) throw new RangeError();
-  return values[0]!;
-}
-
 function secondsOf(value: Value | undefined): number {
-  const text = contentOf(value, GENERALIZED_TIME).toString("latin1");
-  const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d+)?Z$/.exec(text);
-  const ms = parts === null ? Number.NaN : Date.parse(`${parts.slice(1, 4).join("-")}T${parts.slice(4).join(":")}Z`);
-  if (Number.isNaN(ms)) throw new RangeError();
-  return ms / 1000;
+  return Date.parse(timeOf(value)) / 1000;
 }
