@@ -12,6 +12,8 @@ export interface Helpers {
   newContext(options: Options): Promise<BrowserContext>;
   /** Closes pages after they have reported their Web Vitals. */
   closePages(pages: readonly Page[]): Promise<void>;
+  /** Waits until a document has reported its first paint, which would be lost if it were left before. */
+  untilPainted(document: Page | Frame): Promise<unknown>;
   command(page: Page, method: string, params: object): Promise<unknown>;
   /** Gives the names of headers the case in which they were sent, as k6 does. */
   asWritten(headers: Record<string, string>, side: "request" | "response"): Record<string, string>;
@@ -36,6 +38,8 @@ export interface Row {
   /** The first argument is a function that runs in the page, so its text is sent. */
   readonly hasCode?: true;
   readonly run?: Run<Given>;
+  /** How the method differs from k6's. The first call logs it. */
+  readonly warning?: string;
 }
 
 const rows = (names: string, row: Row): Record<string, Row> =>
@@ -44,6 +48,8 @@ const calls = (names: string): Record<string, Row> => rows(names, { mode: "call"
 const states = (names: string): Record<string, Row> => rows(names, { mode: "state" });
 const call = <T>(run: Run<T>): Row => ({ mode: "call", run });
 const state = <T>(run: Run<T>): Row => ({ mode: "state", run });
+const leaving = <T extends Page | Frame>(run: Run<T>): Row =>
+  call<T>((target, args, helpers) => helpers.untilPainted(target).then(() => run(target, args, helpers)));
 const code = (run: Run<Given>): Row => ({ mode: "call", hasCode: true, run });
 
 export function only(options: Options | null | undefined, names: string): Options {
@@ -119,7 +125,7 @@ const DOCUMENT = {
   ...evaluation(false),
   ...calls("$ $$ content setContent title waitForLoadState waitForSelector waitForTimeout"),
   ...states("url"),
-  goto: call<Frame>((frame, [url, options]) => frame.goto(webUrl(url), options)),
+  goto: leaving<Frame>((frame, [url, options]) => frame.goto(webUrl(url), options)),
   setInputFiles: call<Frame>((frame, [selector, files, options]) =>
     frame.setInputFiles(selector, filesOf(files) as Given, options),
   ),
@@ -135,7 +141,12 @@ const DOCUMENT = {
 
 const HANDLE = {
   ...evaluation(true),
-  ...calls("dispose jsonValue"),
+  ...calls("dispose"),
+  // k6 gives the value as text.
+  jsonValue: call<Given>(async (handle) => {
+    const value = await handle.jsonValue();
+    return typeof value === "object" ? JSON.stringify(value) : String(value);
+  }),
   ...states("asElement"),
   getProperties: call<Given>(async (handle) => Object.fromEntries(await handle.getProperties())),
 };
@@ -206,7 +217,12 @@ export const API: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
   },
   Page: {
     ...DOCUMENT,
-    ...calls(`bringToFront emulateMedia goBack goForward opener reload setExtraHTTPHeaders setViewportSize unrouteAll`),
+    ...calls(`bringToFront emulateMedia opener setExtraHTTPHeaders setViewportSize unrouteAll`),
+    ...rows("goBack goForward", {
+      mode: "call",
+      warning: "Unlike in k6, goBack and goForward load the page again, because there is no back/forward cache.",
+    }),
+    reload: leaving<Page>((page, [options]) => page.reload(options ?? undefined)),
     ...states("context frames isClosed mainFrame viewportSize workers"),
     ...TIMEOUTS,
     keyboard: { mode: "part", gives: "Keyboard" },

@@ -62,6 +62,8 @@ export class DevTools implements ConnectOverCDPTransport {
     // k6 can tap in any context. Playwright is therefore told that each has a touch screen, but a page only if it has.
     if (method === "Emulation.setTouchEmulationEnabled")
       params.enabled = this.#sessions.get(sessionId)?.watcher.hasTouch ?? false;
+    // k6 sends no client hints, and Playwright's would add 100 bytes to each request.
+    if (method === "Emulation.setUserAgentOverride") delete params.userAgentMetadata;
     this.#input.write(`${JSON.stringify(message)}\0`);
   }
 
@@ -88,6 +90,9 @@ export class DevTools implements ConnectOverCDPTransport {
     } else if (method !== undefined) this.#sessions.get(sessionId)?.watcher.traffic.take(sessionId, method, params);
     // As in k6, the event `console` has only what the page has logged, and not Chromium's own remarks.
     if (params?.name === BINDING || method === "Log.entryAdded") return;
+    // Playwright hides from events and routes what ends with this name. It drops the empty fragment afterwards.
+    if (params?.request?.url.endsWith("/favicon.ico"))
+      params.request = { ...params.request, url: `${params.request.url}#` };
     // Playwright expects the promises of one message to have run before the next arrives.
     setImmediate(() => this.onmessage?.(message));
   }

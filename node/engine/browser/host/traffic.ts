@@ -80,12 +80,12 @@ export class Traffic {
   }
 
   #noteVital(session: string, payload: string): void {
-    const [name = "", value, rating = "", url = ""] = payload.toString().split(" ");
+    const [name = "", value, rating = "", id = "", url = ""] = payload.toString().split(" ");
     const vitals = this.#vitals.getOrInsertComputed(session, () => new Map());
     const isValid = VITALS.includes(name) && RATINGS.includes(rating) && Number.isFinite(Number(value));
     // What a script has put into an empty page says nothing about the target, and k6 does not measure it.
     if (isValid && url !== "about:blank" && vitals.size < MAX_VITALS)
-      vitals.set(name + url, {
+      vitals.set(name + id + url, {
         metric: `browser_web_vital_${name}`,
         value: Number(value),
         url,

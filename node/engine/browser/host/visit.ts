@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Browser, BrowserContext, CDPSession, Page } from "playwright-core";
+import type { Browser, BrowserContext, CDPSession, Frame, Page } from "playwright-core";
 import type { TargetGuard } from "../../../net/guard.ts";
 import type { Network } from "../../../net/network.ts";
 import { type Helpers, only } from "../api.ts";
@@ -31,13 +31,26 @@ const LIBRARY = readFileSync(
 );
 /** Sites tell a test from a user by `window.k6`. */
 const INIT_SCRIPT = `window.k6 = { testRunId: "" }; (() => { ${LIBRARY}
-  const report = ({ name, value, rating }) => ${BINDING}([name.toLowerCase(), value, rating, location.href].join(" "));
+  const report = ({ name, value, rating, id }) =>
+    ${BINDING}([name.toLowerCase(), value, rating, id, location.href].join(" "));
   for (const name of ["TTFB", "FCP", "LCP", "INP", "CLS"]) webVitals["on" + name](report, { reportAllChanges: true });
 })()`;
 
-/** Chromium reports a paint or an interaction only after the next frame, and the library some values only when it is hidden. */
+/**
+ * Chromium reports a paint or an interaction only when its frame has been shown, which may be after the event `load`.
+ * Text that is never painted, such as that of a frame out of view, costs half a second.
+ */
+const PAINTED_SCRIPT = `(async () => {
+  const untilMs = location.href !== "about:blank" && document.body?.innerText.trim() ? performance.now() + 500 : 0;
+  const isDue = () => performance.now() < untilMs && !performance.getEntriesByName("first-contentful-paint").length;
+  const frame = () => new Promise((done) => { requestAnimationFrame(done); setTimeout(done, 200); });
+  while (isDue() && !document.hidden) await frame();
+  for (let i = 0; i < 3 && !document.hidden; i++) await frame();
+})()`;
+
+/** The library reports some values only when its page is hidden. */
 const HIDE_SCRIPT = `(async () => {
-  for (let i = 0; i < 3 && !document.hidden; i++) await new Promise(requestAnimationFrame);
+  await ${PAINTED_SCRIPT};
   Object.defineProperties(document, { visibilityState: { value: "hidden" }, hidden: { value: true } });
   document.dispatchEvent(new Event("visibilitychange", { bubbles: true }));
 })()`;
@@ -123,6 +136,11 @@ export class Visit implements Helpers {
     await Promise.race([Promise.allSettled(hidden), sleep(LAST_WORDS_MS)]);
     await Promise.all(pages.map((page) => page.close()));
   }
+
+  readonly untilPainted = async (document: Page | Frame): Promise<void> => {
+    if (document.url() === "about:blank" || this.traffic.isNavigating) return;
+    await Promise.race([document.evaluate(PAINTED_SCRIPT).catch(() => {}), sleep(LAST_WORDS_MS)]);
+  };
 
   readonly command = async (page: Page, method: string, params: object): Promise<void> => {
     const session = await this.#sessions.getOrInsertComputed(page, () => page.context().newCDPSession(page));

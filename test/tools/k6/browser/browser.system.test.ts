@@ -34,6 +34,7 @@ const tour = (url) => `
   seen.push(await page.evaluate(() => fetch("/mock").then((r) => r.text())));
   await page.waitForTimeout(500);
   seen.push(devices["iPhone X"].viewport.width, await page.isEditable("h2"), await page.locator("h2").isEditable());
+  seen.push(await (await page.evaluateHandle(() => ({ a: [1] }))).jsonValue());
   console.log("SEEN " + JSON.stringify(seen));`;
 
 const SEEN = [
@@ -54,6 +55,7 @@ const SEEN = [
   375,
   true,
   true,
+  '{"a":[1]}',
 ];
 const TAGS =
   "from_cache from_prefetch_cache from_service_worker group method name proto resource_type scenario status url";
@@ -71,6 +73,7 @@ describe("k6/browser", { skip: WITHOUT_CHROMIUM }, () => {
         assert.equal(code, 0, stderr);
         assert.deepEqual(JSON.parse(/SEEN (.*)/.exec(stderr)?.[1] ?? "null"), SEEN, stderr);
         assert.deepEqual(site.paths(), ["/", "/frame", "/hello?who=ann", "/missing"]);
+        assert.ok(site.log.every(({ headers }) => !headers["sec-ch-ua"]));
         assert.ok(folder.has("shots/form.png"));
         const points = folder
           .read("samples.json")
@@ -92,6 +95,24 @@ describe("k6/browser", { skip: WITHOUT_CHROMIUM }, () => {
           );
       },
     );
+
+  it("keeps the vitals of pages that are left at once, shows an icon's request, and names what differs from k6", async () => {
+    using site = await startSite({ "/": "<h1>Shop</h1>" });
+    using folder = folderWith(
+      scriptOf(`await Promise.all([page.waitForResponse("${site.url}/favicon.ico", { timeout: 10000 }), page.goto("${site.url}/?icon")]);
+        for (let i = 0; i < 5; i++) await page.goto("${site.url}/?short");
+        await page.goto("${site.url}/empty?" + "a".repeat(300));
+        await page.goto("${site.url}/empty");
+        await page.goBack();`),
+    );
+    const { code, stderr } = await folder.run("k6 run --out json=samples.json script.js");
+    assert.equal(code, 0, stderr);
+    const lines = folder.read("samples.json").split("\n");
+    const countOf = (vital) =>
+      lines.filter((line) => line.includes(`vital_${vital}`) && line.includes("?short")).length;
+    assert.deepEqual(["ttfb", "fcp", "lcp", "cls"].map(countOf), [5, 5, 5, 5], stderr);
+    assert.match(stderr, /cut to 256 characters.*no back\/forward cache/s);
+  });
 
   it("lets a page reach no other host and no file, and names a refused third party without failing", async () => {
     using other = await startSite({}, "127.0.0.2");

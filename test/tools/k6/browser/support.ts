@@ -10,17 +10,23 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { finished, loadswarmIn, temporaryFolder } from "../../../support/cli.ts";
 
 export const WITH_BROWSER = `options: { browser: { type: "chromium" } }`;
+const NO_ICON = `<link rel="icon" href="data:,">`;
 
-/** `?wait=MS` delays a response, and a path without a page gets an empty one. `log` has each request's path and time. */
+/**
+ * `?wait=MS` delays a response, `?icon` lets a page ask for its icon, and a path without a page gets an empty one.
+ * `log` has each request's path, headers and time.
+ */
 export async function startSite(pages = {}, host = "127.0.0.1") {
   const log = [];
   const server = createServer(async (request, response) => {
     const { pathname, searchParams } = new URL(request.url, "http://site");
-    log.push({ path: request.url, atMs: performance.now() });
+    log.push({ path: request.url, headers: request.headers, atMs: performance.now() });
     await sleep(Number(searchParams.get("wait")));
     if (searchParams.has("to")) return response.writeHead(302, { location: searchParams.get("to") }).end();
     response.writeHead(pathname === "/missing" ? 404 : 200, { "Content-Type": "text/html" });
-    response.end(`<!doctype html><title>Shop</title><link rel="icon" href="data:,">${pages[pathname] ?? ""}`);
+    response.end(
+      `<!doctype html><title>Shop</title>${searchParams.has("icon") ? "" : NO_ICON}${pages[pathname] ?? ""}`,
+    );
   }).listen(0, host);
   const site = { log, connections: 0, url: "", paths: () => log.map(({ path }) => path) };
   server.on("connection", () => site.connections++);

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { posix } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { BroadcastChannel } from "node:worker_threads";
+import { MAX_TAG_VALUE_LENGTH } from "../../../../budget/limits.ts";
 import type { Row } from "../../../../engine/browser/api.ts";
 import { type Address, type FileToSave, FROM_BROWSER, type FromBrowser } from "../../../../engine/browser/messages.ts";
 import { mapObjects, marked, type Sample, TO_BROWSER, type ToBrowser } from "../../../../engine/browser/messages.ts";
@@ -73,6 +74,7 @@ export class Visit implements Link {
     if (!visits.has(this.#id))
       throw new Error(`${method} was called on an object of an earlier iteration, whose browser is closed.`);
     if (method === "on" && first === "metric") return void this.#metricHandlers.push(rest[0] as Callable);
+    if (row.warning !== undefined) this.#vu.script.logOnce("warn", row.warning);
     const path = method === "screenshot" ? fileNameOf(Object(first).path) : null;
     const isCode = row.hasCode && typeof first === "function";
     const text = isCode ? this.#sourceOf(first) : first;
@@ -206,6 +208,8 @@ export class Visit implements Link {
   #record(sample: Sample): void {
     const { metric, value, url, tags: own } = sample;
     const name = this.#nameOf(url, own["method"] ?? "GET");
+    if ((name ?? url).length > MAX_TAG_VALUE_LENGTH)
+      this.#vu.script.logOnce("warn", `A URL is cut to ${MAX_TAG_VALUE_LENGTH} characters in the tags url and name.`);
     const current = this.#vu.tagsToRecord("A browser");
     const named = name === null ? current.table.ofUrl(current, url) : current.with("name", name);
     const tags = named.with("url", named.get("name") ?? "").withAll(own);
