@@ -95,7 +95,7 @@ function without(lines, others) {
 }
 
 function compare() {
-  const counts = { agree: 0, "agree but for racing vitals": 0, differ: 0, cut: 0 };
+  const counts = { agree: 0, "but for vitals that k6 lost": 0, "but for those and k6's INP": 0, differ: 0, cut: 0 };
   for (const name of names) {
     const runs = ["k6", "loadswarm"].map((tool) => JSON.parse(read(resultOf(name, tool)) || "null"));
     if (runs.includes(null)) continue;
@@ -106,7 +106,9 @@ function compare() {
     ]);
     // k6 loses the vitals of a page that closes before they are reported, and may time its own closing key press as INP.
     const isRace = (line) => /^ {2}vitals, (?:only loadswarm|only k6: browser_web_vital_inp)/.test(line);
-    const agreement = differences.length === 0 ? "agree" : "agree but for racing vitals";
+    const hasInp = differences.some((line) => line.includes("only k6: browser_web_vital_inp"));
+    const nearly = hasInp ? "but for those and k6's INP" : "but for vitals that k6 lost";
+    const agreement = differences.length === 0 ? "agree" : nearly;
     const verdict = runs[0].isCut ? "cut" : differences.every(isRace) ? agreement : "differ";
     counts[verdict]++;
     if (verdict === "differ")
