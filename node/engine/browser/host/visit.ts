@@ -88,6 +88,7 @@ export class Visit implements Helpers {
   #callbacks = 0;
   #unheardChecks = 0;
   #hasEnded = false;
+  #hasScripts = true;
 
   constructor(id: string, host: Host) {
     this.#id = id;
@@ -132,14 +133,12 @@ export class Visit implements Helpers {
   }
 
   async closePages(pages: readonly Page[]): Promise<void> {
-    const hidden = pages.map((page) => page.evaluate(HIDE_SCRIPT));
-    await Promise.race([Promise.allSettled(hidden), sleep(LAST_WORDS_MS)]);
+    await this.#runLast(pages, HIDE_SCRIPT);
     await Promise.all(pages.map((page) => page.close()));
   }
 
   readonly untilPainted = async (document: Page | Frame): Promise<void> => {
-    if (document.url() === "about:blank" || this.traffic.isNavigating) return;
-    await Promise.race([document.evaluate(PAINTED_SCRIPT).catch(() => {}), sleep(LAST_WORDS_MS)]);
+    if (document.url() !== "about:blank" && !this.traffic.isNavigating) await this.#runLast([document], PAINTED_SCRIPT);
   };
 
   readonly command = async (page: Page, method: string, params: object): Promise<void> => {
@@ -165,10 +164,17 @@ export class Visit implements Helpers {
     return text.replace("SOCKS_CONNECTION_FAILED", NET_ERRORS[kind] ?? `CONNECTION_FAILED (${reason})`);
   };
 
+  /** A document without scripts measures nothing, and would never call back. */
+  async #runLast(documents: readonly (Page | Frame)[], script: string): Promise<void> {
+    const runs = this.#hasScripts ? documents.map((document) => document.evaluate(script)) : [];
+    await Promise.race([Promise.allSettled(runs), sleep(LAST_WORDS_MS)]);
+  }
+
   async #open(options: Record<string, unknown>): Promise<BrowserContext> {
     const { browser, devTools, userAgent } = this.#host;
     const server = `socks5://127.0.0.1:${await this.#proxy.port}`;
     this.hasTouch = options["hasTouch"] === true;
+    this.#hasScripts = options["javaScriptEnabled"] !== false;
     devTools.byProxy.set(server, this);
     const context = await browser
       .newContext({
