@@ -42,6 +42,8 @@ export const TOOL_ROWS: Readonly<Record<string, ToolRow>> = {
     title: "A busy file with a processor, beside Artillery",
     tool: "artillery",
     goal: 2,
+    // Artillery takes several seconds to start.
+    warmUpSeconds: 12,
     env: { ARTILLERY_DISABLE_TELEMETRY: "true", WORKERS: "1" },
     program: () => [join(homedir(), ".cache/loadswarm-artillery/node_modules/.bin/artillery")],
     args(target, seconds) {
