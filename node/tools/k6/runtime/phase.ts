@@ -67,7 +67,10 @@ export async function callHandleSummary(
   const scope = new Scope(script, plan, context, null, "handleSummary");
   const outcome = await callOnce(script, scope, "handleSummary", data);
   if (outcome.kind === "refused") throw new Error(`${outcome.text}, or on a swarm with LOADSWARM_ALLOW_TARGET`);
-  if (outcome.kind !== "returned") throw new Error(outcome.text);
+  // As in k6, the files are not lost if a timer or a promise fails after the function has returned them.
+  if (outcome.kind === "threw" && outcome.result !== undefined)
+    context.resources.log({ level: "error", text: outcome.text });
+  else if (outcome.kind !== "returned") throw new Error(outcome.text);
   const { result } = outcome;
   if (result === undefined || result === null) return {};
   if (typeof result !== "object" || Symbol.iterator in result)

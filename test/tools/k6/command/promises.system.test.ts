@@ -55,3 +55,21 @@ it("a rejection that gets its handler after a blocking call is no error", async 
   assert.match(output, /in main/);
   assert.doesNotMatch(output, /<lost>/);
 });
+
+it("writes what handleSummary has returned, although its timer throws afterwards", async () => {
+  const late = 'setTimeout(() => { throw new Error("<late>"); }, 5); return { stdout: "<kept>" };';
+  const { output } = await run((phase) => (phase === "handleSummary" ? late : ""));
+  assert.match(output, /<kept>/);
+  assert.match(output, /<late>/);
+});
+
+it("a rejection fails its own iteration, and not the one that follows at once", async () => {
+  const file = scriptFile(`export const options = { iterations: 2 };
+    async function audit() { throw new Error("<lost>"); }
+    export default function () {
+      if (__ITER === 0) audit();
+      else setTimeout(() => console.log("<next>"), 20);
+    }`);
+  const { stdout, stderr } = await loadswarm("k6", "run", "-q", file);
+  assert.match(stdout + stderr, /<lost>.*<next>/s);
+});

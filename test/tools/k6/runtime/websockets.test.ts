@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 import { RequestError } from "../../../../node/metrics/errors/outcome.ts";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
 import { gateOf } from "../../../engine/support.ts";
@@ -42,6 +42,23 @@ for (const [name, source] of Object.entries(MODULES)) {
     );
 
   describe(name, () => {
+    it("lets other VUs run during a burst of messages", async () => {
+      using server = await startWebSocketServer();
+      const burst = 'for (let i = 0; i < 200; i++) socket.send("a");';
+      using script = await start(server.url, {
+        opened: burst,
+        received: 'console.log("got"); if (++count === 200) socket.close(4000);',
+      });
+      let [seen, most] = [0, 0];
+      const ended = script.iterate();
+      for (; seen < 200; seen = script.logs.length) {
+        await setImmediate();
+        most = Math.max(most, script.logs.length - seen);
+      }
+      await ended;
+      assert.ok(most <= 40, String(most));
+    });
+
     it("holds messages back while the lease has lapsed, and then sends them before it closes", async () => {
       using server = await startWebSocketServer();
       const lease = { isBack: false };

@@ -143,6 +143,7 @@ function publicKey(key: Part): object {
     return { algorithm, key: { n, e: Number(e) } };
   }
   if (algorithm !== "ECDSA") throw new Error("unsupported public key algorithm");
+  if (nameOf(parameters) === undefined) throw new Error("failed to parse certificate: unsupported elliptic curve");
   // A point is one byte for its form, and then both coordinates.
   const middle = (bytes.length + 1) >> 1;
   const [x, y] = [integer(bytes.subarray(1, middle)), integer(bytes.subarray(middle))];

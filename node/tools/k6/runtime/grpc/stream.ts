@@ -103,6 +103,8 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   }
 
   override cancel(): void {
+    // What the script has just written may still be waiting for further messages.
+    this.#stream?.resume();
     this.#fail(CLOSED);
   }
 

@@ -42,7 +42,7 @@ export function encodeBody(body: unknown, mayChange: boolean, warn: (text: strin
   const fields = body as Fields;
   const textOf = (value: unknown): string => {
     if (value === null || value === undefined) return "";
-    if (typeof value !== "object" || value instanceof Date) return String(value);
+    if (typeof value !== "object" || value instanceof Date || value instanceof Number) return String(value);
     warn("A nested value in a form is sent empty. Use JSON.stringify() to send structured data.");
     return "";
   };

@@ -16,9 +16,9 @@ export interface LoopOwner extends Owner {
   onDrained(result: unknown): void;
   /**
    * Called on an uncaught error, after the script's pending timers and operations have been cancelled. `isOfPromise`
-   * means that a promise was rejected, or can never settle.
+   * means that a promise was rejected, or can never settle. `result` is what the function had returned before.
    */
-  onThrown(error: unknown, isOfPromise?: boolean): void;
+  onThrown(error: unknown, isOfPromise?: boolean, result?: unknown): void;
   /** Called on an unhandled rejection that cannot be attributed to the function that is currently running. */
   onStrayRejection(error: unknown): void;
   /** Called when a handler's call is dropped, because too many are waiting. */
@@ -370,8 +370,9 @@ export class EventLoop {
 
   #fail(epoch: number, error: unknown, isOfPromise = false): void {
     if (epoch !== this.#epoch) return;
+    const result = this.#result;
     this.cancel();
-    this.#owner.onThrown(error, isOfPromise);
+    this.#owner.onThrown(error, isOfPromise, result);
   }
 
   static #onUnhandled(error: unknown, promise: Promise<unknown>): void {

@@ -22,7 +22,7 @@ import type { TagSet } from "./tags.ts";
 export type Outcome =
   | { readonly kind: "returned"; readonly result: unknown }
   /** The text describes an exception, with its place in the user's files. */
-  | { readonly kind: "threw"; readonly text: string; readonly isOfPromise?: boolean }
+  | { readonly kind: "threw"; readonly text: string; readonly isOfPromise?: boolean; readonly result?: unknown }
   /** The whole run must stop. The text is the reason. */
   | { readonly kind: "aborted"; readonly text: string }
   /** The allow-list refused a host, and the session has counted the iteration as dropped. */
@@ -81,6 +81,8 @@ export class Vu implements VuHost, LoopOwner {
   readonly #builtins: Builtins;
   readonly #instance: Instance;
   readonly #modules: Record<string, Record<string, unknown>> = {};
+  /** Most scripts have no promises, and their iterations end without waiting for Node to report a rejection. */
+  readonly #awaitsRejections: boolean;
   #listener: Listener | null = null;
   /** The exported function that was called last. */
   #fn: unknown;
@@ -96,6 +98,7 @@ export class Vu implements VuHost, LoopOwner {
     this.connections = script.packages && new Connections();
     if (script.packages !== null) this.follow = (promise) => this.loop.follow(promise);
     this.#builtins = builtins;
+    this.#awaitsRejections = id === 0 || script.mentions("Promise") || script.mentions(ASYNC_MARK);
     builtins.addGlobals(this);
     this.packages = script.packages?.copiesFor(this.globals, this.connections!) ?? null;
     this.#instance = script.program.instantiate(this);
@@ -135,8 +138,7 @@ export class Vu implements VuHost, LoopOwner {
   /** Runs the init code. The listener may be called before this method returns. */
   init(listener: Listener): void {
     this.#listener = listener;
-    // Most scripts have no promises, and their VUs start without that delay.
-    this.loop.runInit(this.id === 0 || this.script.mentions("Promise") || this.script.mentions(ASYNC_MARK));
+    this.loop.runInit(this.#awaitsRejections);
   }
 
   /**
@@ -173,7 +175,7 @@ export class Vu implements VuHost, LoopOwner {
     // An interrupted iteration may have left the VU in a group.
     if (group !== this.group && this.tags !== null) this.enterGroup(group);
     const fn = (this.#fn = this.exports[name]);
-    if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument, this.id === 0);
+    if (typeof fn === "function") this.loop.run(fn as (argument: unknown) => unknown, argument, this.#awaitsRejections);
     else this.onThrown(new TypeError(`The script exports no function "${name}".`));
   }
 
@@ -238,12 +240,12 @@ export class Vu implements VuHost, LoopOwner {
     this.#end(result === undefined ? RETURNED : { kind: "returned", result });
   }
 
-  onThrown(error: unknown, isOfPromise = false): void {
+  onThrown(error: unknown, isOfPromise = false, result?: unknown): void {
     const text = this.script.describe(error);
     // If a function returns the promise of a package without awaiting it, the function is all that is known.
     const hasNoPlace = this.connections !== null && typeof this.#fn === "function" && !text.includes("\n    at ");
     const place = hasNoPlace ? this.script.program.placeOf(this.#fn) : "";
-    this.#end({ kind: "threw", text: place === "" ? text : `${text}\n    at ${place}`, isOfPromise });
+    this.#end({ kind: "threw", text: place === "" ? text : `${text}\n    at ${place}`, isOfPromise, result });
   }
 
   onStrayRejection(error: unknown): void {

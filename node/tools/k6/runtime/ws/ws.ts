@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { owners } from "../../../../engine/javascript/owners.ts";
+import { pulse } from "../../../../engine/session/pulse.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { CLOSED_ABRUPTLY, type Closure } from "../../../../protocols/ws/connection.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
@@ -14,6 +15,8 @@ import { errorTextOf, Link, type LinkEvent } from "./link.ts";
 import { paramsOf, type SocketParams } from "./params.ts";
 
 const CLOSE_SENT = "websocket: close sent";
+/** After this many events, other VUs get their turn. A higher value would let a burst of messages delay them for longer. */
+const MAX_EVENTS_IN_TURN = 16;
 
 export function wsModule(vu: Vu): object {
   return {
@@ -90,7 +93,8 @@ class SocketLoop {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const serve = (): void => {
       try {
-        while (this.#closeCode === null && !link.isEnded) {
+        for (let left = MAX_EVENTS_IN_TURN; this.#closeCode === null && !link.isEnded; left--) {
+          if (left === 0) return this.#vu.loop.later(wake);
           const event = link.next();
           if (event === undefined) return void (this.#wake = wake);
           if (isSuspended(this.#handle(event))) return resolve(claim());
@@ -107,6 +111,7 @@ class SocketLoop {
   }
 
   #handle(event: LinkEvent): unknown {
+    pulse();
     this.#vu.loop.markActive();
     if (event.type === "task") return event.run();
     if (event.type === "closed") return resume(this.#onClosed(event.closure));
