@@ -5,6 +5,7 @@
 
 import type { Browser, BrowserContext, ConsoleMessage, Frame, Locator, Page, Request, Response } from "playwright-core";
 import type { Route } from "playwright-core";
+import { mapValues } from "../../plan/syntax/is-map.ts";
 
 /** What a row needs besides Playwright's object. */
 export interface Helpers {
@@ -38,6 +39,8 @@ export interface Row {
   /** The first argument is a function that runs in the page, so its text is sent. */
   readonly hasCode?: true;
   readonly run?: Run<Given>;
+  /** Checks the arguments in the load thread, so that a method that returns no promise can throw. */
+  readonly check?: (args: Given[]) => void;
   /** How the method differs from k6's. The first call logs it. */
   readonly warning?: string;
 }
@@ -56,6 +59,20 @@ export function only(options: Options | null | undefined, names: string): Option
   return Object.fromEntries(
     names.split(/\s+/).flatMap((name) => (options?.[name] == null ? [] : [[name, options[name]]])),
   );
+}
+
+const TAKES_TEXT = /^(?:fill|type|press|pressSequentially|insertText)$/;
+const TAKES_NUMBER = /^(?:nth|waitForTimeout|setDefault\w*Timeout)$/;
+
+/** k6 converts an argument to the type that a method needs, which matters for data files and `__ENV`. Playwright does not. */
+export function converted(method: string, args: Given[]): Given[] {
+  return args.map((value) => {
+    if (typeof value === "number" && TAKES_TEXT.test(method)) return String(value);
+    if (typeof value === "string" && TAKES_NUMBER.test(method)) return Number(value);
+    if (method === "setExtraHTTPHeaders") return mapValues(Object(value), String);
+    const hasTimeout = typeof value?.timeout === "string" && !method.startsWith("evaluate");
+    return hasTimeout ? { ...value, timeout: Number(value.timeout) || undefined } : value;
+  });
 }
 
 function webUrl(url: unknown): string {
@@ -119,13 +136,21 @@ const LOCATING = {
   frameLocator: { mode: "step", gives: "FrameLocator" },
 } satisfies Record<string, Row>;
 
+const ERROR_PAGE = { waitUntil: "commit", timeout: 500 } as const;
+
 const DOCUMENT = {
   ...ELEMENT,
   ...LOCATING,
   ...evaluation(false),
   ...calls("$ $$ content setContent title waitForLoadState waitForSelector waitForTimeout"),
   ...states("url"),
-  goto: leaving<Frame>((frame, [url, options]) => frame.goto(webUrl(url), options)),
+  goto: leaving<Frame>((frame, [url, options]) =>
+    frame.goto(webUrl(url), options).catch(async (error: Error) => {
+      // Chromium then opens its error page, which would interrupt the script's next navigation.
+      if (error.name !== "TimeoutError") await frame.waitForNavigation(ERROR_PAGE).catch(() => {});
+      throw error;
+    }),
+  ),
   setInputFiles: call<Frame>((frame, [selector, files, options]) =>
     frame.setInputFiles(selector, filesOf(files) as Given, options),
   ),
@@ -234,6 +259,7 @@ export const API: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
     ),
     on: {
       mode: "setting",
+      check: ([name]) => eventIn(`${PAGE_EVENTS} metric`, name),
       run: (page: Page, [name, handler]) => void page.on(eventIn(`${PAGE_EVENTS} metric`, name), handler),
     },
     route: call<Page>(

@@ -103,6 +103,7 @@ export class DevTools implements ConnectOverCDPTransport {
     if (watcher === undefined || this.#sessions.values().some((one) => one.targetId === targetId)) return;
     if (!["page", "iframe", "worker"].includes(type)) return;
     this.#sessions.set(sessionId, { watcher, targetId });
+    if (type === "page") watcher.traffic.mainFrames.add(targetId);
     if (type !== "worker") void this.ask("Runtime.addBinding", { name: BINDING }, sessionId);
   }
 }

@@ -1,6 +1,6 @@
 // Numbers the objects of Playwright that one visit has been given, and runs the rows of the API on them.
 
-import { API, type Helpers, type Row } from "../api.ts";
+import { API, converted, type Helpers, type Row } from "../api.ts";
 import { type Address, mapObjects, marked, type States } from "../messages.ts";
 
 /** Playwright exports no classes, so an object's kind is the first whose method it has. */
@@ -87,7 +87,7 @@ export class Objects {
     const row: Row | undefined = Object.hasOwn(rows, method) ? rows[method] : undefined;
     if (row === undefined || isStep !== (row.gives !== undefined)) throw new Error(`there is no method ${method}`);
     if (row.mode === "part") return Reflect.get(object, method);
-    const args = mapObjects(encoded, (other) => {
+    const args = mapObjects(converted(method, encoded), (other) => {
       if (!(other instanceof Map)) return other;
       return other.has("object") ? this.#at(other.get("object")) : this.#callbackOf(other.get("callback"));
     }) as unknown[];

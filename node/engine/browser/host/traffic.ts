@@ -21,21 +21,26 @@ interface Open {
   readonly session: string;
   response?: Params;
   respondedAt?: number;
+  hasFailed?: true;
 }
 
 export class Traffic {
   readonly writtenNames = { request: new Map<string, string>(), response: new Map<string, string>() };
   /** For each URL, the headers that its latest request was really sent with. */
   readonly headersByUrl = new Map<string, object>();
+  /** The ids of the frames that are whole pages. */
+  readonly mainFrames = new Set<string>();
   readonly #record: (samples: Sample[]) => void;
+  readonly #isRefused: (url: string) => boolean;
   readonly #open = new Map<string, Open>();
   /** The headers as they were really sent. They may be reported before their request. */
   readonly #sentHeaders = new Map<string, object>();
   /** For each session, the latest value of each vital and URL. A document gives one sample of each when it ends. */
   readonly #vitals = new Map<string, Map<string, Sample>>();
 
-  constructor(record: (samples: Sample[]) => void) {
+  constructor(record: (samples: Sample[]) => void, isRefused: (url: string) => boolean) {
     this.#record = record;
+    this.#isRefused = isRefused;
   }
 
   get isNavigating(): boolean {
@@ -59,6 +64,7 @@ export class Traffic {
       case "Network.loadingFinished":
         return open && this.#finish(open, params.encodedDataLength);
       case "Network.loadingFailed":
+        if (open !== undefined && !params.canceled) this.#failIfPage(open);
         return open && this.#finish(open, null);
       case "Runtime.bindingCalled":
         return params.name === BINDING ? this.#noteVital(session, params.payload) : undefined;
@@ -66,6 +72,20 @@ export class Traffic {
         return params.frame.parentId === undefined ? this.#flush(session) : undefined;
       default:
     }
+  }
+
+  /** Call this when the script has waited in vain. */
+  failUnansweredPages(): void {
+    for (const open of this.#open.values()) if (open.response === undefined) this.#failIfPage(open);
+  }
+
+  /** k6 counts nothing for a page that does not arrive, so a site that is down would have no failures. */
+  #failIfPage(open: Open): void {
+    const { type, frameId, request } = open.sent;
+    if (type !== "Document" || !this.mainFrames.has(frameId) || open.hasFailed || this.#isRefused(request.url)) return;
+    open.hasFailed = true;
+    const tags = { method: request.method, resource_type: type, status: String(open.response?.status ?? 0) };
+    this.#record([{ metric: "browser_http_req_failed", value: 1, url: request.url, tags }]);
   }
 
   /** Records what is left of a page or a frame that has gone. */
@@ -83,8 +103,8 @@ export class Traffic {
     const [name = "", value, rating = "", id = "", url = ""] = payload.toString().split(" ");
     const vitals = this.#vitals.getOrInsertComputed(session, () => new Map());
     const isValid = VITALS.includes(name) && RATINGS.includes(rating) && Number.isFinite(Number(value));
-    // What a script has put into an empty page says nothing about the target, and k6 does not measure it.
-    if (isValid && url !== "about:blank" && vitals.size < MAX_VITALS)
+    // What a script has put into an empty page says nothing about the target, and neither does Chromium's error page.
+    if (isValid && url !== "about:blank" && !url.startsWith("chrome-error:") && vitals.size < MAX_VITALS)
       vitals.set(name + id + url, {
         metric: `browser_web_vital_${name}`,
         value: Number(value),
@@ -107,7 +127,7 @@ export class Traffic {
   }
 
   /** As in k6, a request that has not finished counts only for the bytes sent, and a duration ends with the headers. */
-  #finish({ sent, response, respondedAt }: Open, receivedBytes: number | null): void {
+  #finish({ sent, response, respondedAt, hasFailed }: Open, receivedBytes: number | null): void {
     const { method, url, urlFragment = "", headers, postData = "" } = sent.request;
     const line = `${method} ${URL.parse(url)?.pathname} HTTP/1.1`;
     const value = headerBytes(this.#sentHeaders.get(sent.requestId) ?? headers, line) + Buffer.byteLength(postData);
@@ -127,7 +147,8 @@ export class Traffic {
     const add = (metric: string, amount: number) => samples.push({ metric, value: amount, url: response.url, tags });
     add("browser_http_req_duration", Math.max(0, 1000 * (respondedAt! - sent.timestamp)));
     add("browser_data_received", Math.max(0, receivedBytes));
-    if (response.timing) add("browser_http_req_failed", Number(response.status < 200 || response.status > 399));
+    if (response.timing && !hasFailed)
+      add("browser_http_req_failed", Number(response.status < 200 || response.status > 399));
     this.#record(samples);
   }
 }

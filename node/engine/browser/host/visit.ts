@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Browser, BrowserContext, CDPSession, Frame, Page } from "playwright-core";
+import type { ErrorDetail } from "../../../metrics/errors/error-details.ts";
 import type { TargetGuard } from "../../../net/guard.ts";
 import type { Network } from "../../../net/network.ts";
 import { type Helpers, only } from "../api.ts";
@@ -21,6 +22,7 @@ const MAX_SILENT_CHECKS = 30;
 const MAX_UNHEARD_CHECKS = 90;
 /** A page gets this long for its last vitals, or for the picture of a failure. */
 const LAST_WORDS_MS = 3000;
+const CLOSE_AGAIN_MS = 1000;
 
 const CONTEXT_OPTIONS = `bypassCSP colorScheme deviceScaleFactor extraHTTPHeaders geolocation httpCredentials isMobile
   ignoreHTTPSErrors javaScriptEnabled locale offline permissions reducedMotion screen viewport`;
@@ -75,7 +77,10 @@ export interface Host {
 export class Visit implements Helpers {
   context: BrowserContext | null = null;
   hasTouch = false;
-  readonly traffic = new Traffic((samples) => this.#host.send({ kind: "samples", visit: this.#id, samples }));
+  readonly traffic = new Traffic(
+    (samples) => this.#host.send({ kind: "samples", visit: this.#id, samples }),
+    (url) => this.#refusalOf(url) !== null,
+  );
   readonly #id: string;
   readonly #host: Host;
   readonly #proxy: VisitProxy;
@@ -134,7 +139,12 @@ export class Visit implements Helpers {
 
   async closePages(pages: readonly Page[]): Promise<void> {
     await this.#runLast(pages, HIDE_SCRIPT);
-    await Promise.all(pages.map((page) => page.close()));
+    const closed = Promise.all(pages.map((page) => page.close()));
+    // Chromium forgets the order to close a page that is just changing its document.
+    const repeat = setInterval(() => {
+      for (const page of pages) this.command(page, "Page.close", {}).catch(() => {});
+    }, CLOSE_AGAIN_MS);
+    await closed.finally(() => clearInterval(repeat));
   }
 
   readonly untilPainted = async (document: Page | Frame): Promise<void> => {
@@ -210,15 +220,21 @@ export class Visit implements Helpers {
   #watch(page: Page): void {
     const changed = (): void => this.#send({ kind: "changed" });
     page.on("framenavigated", changed).on("framedetached", changed).on("close", changed).on("worker", changed);
+    changed();
     page.on("crash", () => this.#fail(`The page ${page.url()} has crashed, perhaps because it used too much memory.`));
     page.on("websocket", (socket) => socket.on("socketerror", () => this.#noteRefusal(socket.url(), false)));
     if (page.context().pages().length > MAX_PAGES) this.#fail(`More than ${MAX_PAGES} pages or popups are open.`);
   }
 
-  #noteRefusal(url: string, isPage: boolean): void {
+  #refusalOf(url: string): ErrorDetail | null {
     const dialled = this.#proxy.dialledFor(url);
-    if (dialled === undefined || !("error" in dialled) || dialled.error.kind !== "blocked") return;
-    const { errorCode = "", reason } = dialled.error;
+    return dialled !== undefined && "error" in dialled && dialled.error.kind === "blocked" ? dialled.error : null;
+  }
+
+  #noteRefusal(url: string, isPage: boolean): void {
+    const refusal = this.#refusalOf(url);
+    if (refusal === null) return;
+    const { errorCode = "", reason } = refusal;
     this.#send({ kind: "refused", origin: new URL(url).origin, isPage, code: errorCode, reason });
   }
 
@@ -226,6 +242,7 @@ export class Visit implements Helpers {
     try {
       this.#send({ kind: "result", id, value: this.#objects.encode(await this.#objects.call(target, method, args)) });
     } catch (error) {
+      if ((error as Error).name === "TimeoutError") this.traffic.failUnansweredPages();
       const page = wantsPicture ? this.context?.pages().findLast((each) => each.url() !== "about:blank") : undefined;
       const picture = await page
         ?.screenshot({ type: "jpeg", quality: 60, timeout: LAST_WORDS_MS })

@@ -69,7 +69,7 @@ export async function callHandleSummary(
   if (outcome.kind === "refused") throw new Error(`${outcome.text}, or on a swarm with LOADSWARM_ALLOW_TARGET`);
   // As in k6, the files are not lost if a timer or a promise fails after the function has returned them.
   if (outcome.kind === "threw" && outcome.result !== undefined)
-    context.resources.log({ level: "error", text: outcome.text });
+    script.source.resources.log({ level: "error", text: outcome.text });
   else if (outcome.kind !== "returned") throw new Error(outcome.text);
   const { result } = outcome;
   if (result === undefined || result === null) return {};

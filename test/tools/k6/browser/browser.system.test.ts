@@ -5,6 +5,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 import { WITHOUT_CHROMIUM } from "../../../support/browser.ts";
+import { freePort } from "../../../support/free-port.ts";
 import { folderWith, scriptOf, startSite } from "./support.ts";
 
 const SHOP = {
@@ -145,6 +146,34 @@ describe("k6/browser", { skip: WITHOUT_CHROMIUM }, () => {
     assert.equal(other.connections, 0);
     assert.equal(stderr.match(/REFUSED/g)?.length, 6, stderr);
     assert.match(stderr, /A page got nothing from 127\.0\.0\.2, which is not allowed/);
+  });
+
+  it("counts a page that is down or too slow as failed, although the script catches the error", async () => {
+    using site = await startSite();
+    using folder = folderWith(
+      scriptOf(`await page.goto("http://127.0.0.1:${await freePort()}/").catch(() => {});
+        await page.goto("${site.url}/");
+        await page.goto("${site.url}/?wait=3000", { timeout: 1000 }).catch(() => {});`),
+    );
+    const { code, stdout, stderr } = await folder.run("run script.js");
+    assert.equal(code, 99, stdout + stderr);
+    assert.match(stdout, /browser_http_req_failed.* 2 out of 3/);
+    assert.doesNotMatch(stdout, /chrome-error/);
+  });
+
+  it("converts arguments, sees a popup, and ends an iteration whose call fails without await", async () => {
+    using site = await startSite({ "/": '<input><a href="/popup" target="_blank">open</a>' });
+    const body = `try { page.on("pageerror", () => {}); } catch { console.log("<no such event>"); }
+      await page.goto("${site.url}/", { timeout: "20000" });
+      await page.locator("input").fill(123);
+      await page.click("a");
+      while (browser.context().pages().length < 2) sleep(0.1);
+      console.log("<" + (await page.inputValue("input")) + ">");
+      page.goto("nowhere");
+      await page.goto("${site.url}/next");`;
+    using folder = folderWith(`import { sleep } from "k6"; ${scriptOf(body)}`);
+    const { stderr } = await folder.run("k6 run script.js");
+    assert.match(stderr, /<no such event>.*<123>.*nowhere/s);
   });
 
   it("does not pass if the page itself is refused", async () => {

@@ -73,6 +73,7 @@ export class Visit implements Link {
   call(target: Address, method: string, [first, ...rest]: unknown[], row: Row): unknown {
     if (!visits.has(this.#id))
       throw new Error(`${method} was called on an object of an earlier iteration, whose browser is closed.`);
+    row.check?.([first, ...rest]);
     if (method === "on" && first === "metric") return void this.#metricHandlers.push(rest[0] as Callable);
     if (row.warning !== undefined) this.#vu.script.logOnce("warn", row.warning);
     const path = method === "screenshot" ? fileNameOf(Object(first).path) : null;
