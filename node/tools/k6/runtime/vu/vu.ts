@@ -47,6 +47,7 @@ export interface Builtins {
   senderOf(scope: Scope, session: Session, vu: Vu | null): RequestSender;
 }
 
+const SIGNS_OF_PROMISES = ["Promise", ASYNC_MARK, "k6/experimental/", "k6/secrets", "subtle"];
 const RETURNED: Outcome = { kind: "returned", result: undefined };
 const OUTSIDE_ITERATION =
   "A package's listener was ended, because it ran outside an iteration. Wrap it in handler() of loadswarm/script.";
@@ -98,7 +99,7 @@ export class Vu implements VuHost, LoopOwner {
     this.connections = script.packages && new Connections();
     if (script.packages !== null) this.follow = (promise) => this.loop.follow(promise);
     this.#builtins = builtins;
-    this.#awaitsRejections = id === 0 || script.mentions("Promise") || script.mentions(ASYNC_MARK);
+    this.#awaitsRejections = id === 0 || SIGNS_OF_PROMISES.some((word) => script.mentions(word));
     builtins.addGlobals(this);
     this.packages = script.packages?.copiesFor(this.globals, this.connections!) ?? null;
     this.#instance = script.program.instantiate(this);
