@@ -164,13 +164,16 @@ const DOCUMENT = {
   waitForURL: call<Frame>((frame, [url, options]) => frame.waitForURL(matcherOf(url), options)),
 };
 
+/** Playwright would give only the kind of a node, and k6 gives its own properties. */
+const TO_JSON = `(value) => JSON.stringify(value, (_, each) => (typeof each === "function" ? {} : each))`;
+
 const HANDLE = {
   ...evaluation(true),
   ...calls("dispose"),
   // k6 gives the value as text.
   jsonValue: call<Given>(async (handle) => {
     const value = await handle.jsonValue();
-    return typeof value === "object" ? JSON.stringify(value) : String(value);
+    return Object(value) === value ? handle.evaluate(inPage(TO_JSON, true), []) : String(value);
   }),
   ...states("asElement"),
   getProperties: call<Given>(async (handle) => Object.fromEntries(await handle.getProperties())),
