@@ -1,6 +1,7 @@
 // Encodes the body of a script's request: text, bytes, a form or a multipart form, and compresses it if asked to.
 
 import { randomBytes } from "node:crypto";
+import { types } from "node:util";
 import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { type Body, sizeOf, startOf } from "../../../../protocols/contract/request-body.ts";
 import { bytesOf } from "../crypto/bytes.ts";
@@ -42,7 +43,7 @@ export function encodeBody(body: unknown, mayChange: boolean, warn: (text: strin
   const fields = body as Fields;
   const textOf = (value: unknown): string => {
     if (value === null || value === undefined) return "";
-    if (typeof value !== "object" || value instanceof Date || value instanceof Number) return String(value);
+    if (typeof value !== "object" || value instanceof Date || types.isNumberObject(value)) return String(value);
     warn("A nested value in a form is sent empty. Use JSON.stringify() to send structured data.");
     return "";
   };
