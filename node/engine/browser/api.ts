@@ -10,6 +10,7 @@ import { mapValues } from "../../plan/syntax/is-map.ts";
 /** What a row needs besides Playwright's object. */
 export interface Helpers {
   readonly context: BrowserContext | null;
+  readonly userAgent: string;
   newContext(options: Options): Promise<BrowserContext>;
   /** Closes pages after they have reported their Web Vitals. */
   closePages(pages: readonly Page[]): Promise<void>;
@@ -118,9 +119,18 @@ const PAGE_EVENTS = "console request response requestfinished requestfailed";
 const matcherOf = (url: unknown): Given =>
   typeof url === "string" ? new RegExp(url === "" ? "" : `^${RegExp.escape(url)}$`) : url;
 
+/** The mouse events of two such calls at once would mix, so each waits for the visit's previous one. */
+const lastChecks = new WeakMap<Helpers, Promise<unknown>>();
+const checking = (method: string): Row =>
+  call<Given>((target, args, helpers) => {
+    const run = () => target[method](...args.map((each) => each ?? undefined));
+    return lastChecks.set(helpers, Promise.resolve(lastChecks.get(helpers)).then(run, run)).get(helpers);
+  });
+
 const ELEMENT = {
-  ...calls(`check click dblclick dispatchEvent fill focus getAttribute hover innerHTML innerText inputValue
-  isChecked isDisabled isEnabled isHidden isVisible press selectOption setChecked tap textContent type uncheck`),
+  ...Object.fromEntries(["check", "setChecked", "uncheck"].map((method) => [method, checking(method)])),
+  ...calls(`click dblclick dispatchEvent fill focus getAttribute hover innerHTML innerText inputValue
+  isChecked isDisabled isEnabled isHidden isVisible press selectOption tap textContent type`),
   // Playwright throws for an element that is no field, where k6 answers.
   isEditable: call<Given>(async (target, args) => {
     const selector = "goto" in target ? [args[0]] : [];
@@ -203,7 +213,9 @@ const IS_IN_VIEWPORT = `(element, ratio) => new Promise((done) => new Intersecti
 
 export const API: Readonly<Record<string, Readonly<Record<string, Row>>>> = {
   Browser: {
+    ...states("isConnected version"),
     context: state<Browser>((_, __, { context }) => context),
+    userAgent: state<Browser>((_, __, { userAgent }) => userAgent),
     newContext: call<Browser>((_, [options], helpers) => helpers.newContext(options ?? {})),
     newPage: call<Browser>(async (_, [options], helpers) => (await helpers.newContext(options ?? {})).newPage()),
     closeContext: call<Browser>(async (_, __, helpers) => {

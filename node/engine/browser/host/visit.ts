@@ -102,6 +102,10 @@ export class Visit implements Helpers {
     this.#objects = new Objects(host.browser, this, (callback) => this.#callBack.bind(this, callback));
   }
 
+  get userAgent(): string {
+    return this.#host.userAgent;
+  }
+
   get hasEnded(): boolean {
     return this.#hasEnded;
   }

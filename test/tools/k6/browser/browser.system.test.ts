@@ -36,6 +36,10 @@ const tour = (url) => `
   await page.waitForTimeout(500);
   seen.push(devices["iPhone X"].viewport.width, await page.isEditable("h2"), await page.locator("h2").isEditable());
   seen.push(await (await page.evaluateHandle(() => ({ a: [1] }))).jsonValue());
+  seen.push(page.context().browser().userAgent() === browser.userAgent());
+  await page.setContent("<input type=checkbox><input type=checkbox>");
+  await Promise.all((await page.$$("input")).map((box) => box.setChecked(true)));
+  seen.push((await page.$$(":checked")).length);
   console.log("SEEN " + JSON.stringify(seen));`;
 
 const SEEN = [
@@ -57,6 +61,8 @@ const SEEN = [
   true,
   true,
   '{"a":[1]}',
+  true,
+  2,
 ];
 const TAGS =
   "from_cache from_prefetch_cache from_service_worker group method name proto resource_type scenario status url";
