@@ -24,7 +24,7 @@ type Listener = (value: unknown, metadata: { readonly ts: number }) => unknown;
 /** The stream stops reading while this much waits for its listeners. Higher values would take more memory. */
 const MAX_UNREAD_MESSAGES = 1000;
 const MAX_UNREAD_BYTES = 1024 * 1024;
-/** Messages that a script writes one after another leave in one system call, up to this size. */
+/** A message leaves at once. Those that follow it without a pause leave in one system call, up to this size. */
 const MAX_BATCH_BYTES = 16 * 1024;
 
 const NO_BODY = Buffer.alloc(0);
@@ -42,6 +42,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   #unread = 0;
   #unreadBytes = 0;
   #isEnded = false;
+  #isBatching = false;
   #stream: GrpcStream | null = null;
   /** The error with which the client ended the stream early, or null if it has not done so. */
   #ownError: GrpcError | null = null;
@@ -93,8 +94,13 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     this.#queuedBytes += bytes.length;
     this.#queue.push(bytes);
     this.#isEnded = !this.#rpc.requestStream;
-    if (this.#queuedBytes > MAX_BATCH_BYTES) this.#stream?.resume();
-    else if (this.#queuedBytes === bytes.length) queueMicrotask(() => this.#stream?.resume());
+    if (!this.#isBatching || this.#queuedBytes > MAX_BATCH_BYTES) this.#stream?.resume();
+    if (this.#isBatching) return;
+    this.#isBatching = true;
+    queueMicrotask(() => {
+      this.#isBatching = false;
+      this.#stream?.resume();
+    });
   }
 
   end(): void {
