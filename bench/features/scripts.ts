@@ -252,7 +252,8 @@ export const SCRIPT_ROWS: Readonly<Record<string, ScriptRow>> = {
 };
 
 export function scriptOf({ code, init = "", isLocal }: ScriptRow, sizeBytes: number, seconds: number): string {
-  const one = { executor: "constant-vus", vus: VUS, duration: `${seconds}s`, gracefulStop: "0s" };
+  // Without a graceful stop, the last gRPC calls of k6 would fail their checks.
+  const one = { executor: "constant-vus", vus: VUS, duration: `${seconds}s`, gracefulStop: "1s" };
   const [async, wait] = code.includes("await ") ? ["async", "await"] : ["", ""];
   const repeats = isLocal && sizeBytes < LARGE_BYTES ? SMALL_REPEATS : 1;
   return `import http from "k6/http";

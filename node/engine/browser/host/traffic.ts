@@ -13,6 +13,8 @@ export const BINDING = "__loadswarmVital";
 
 /** A page can call that function too, so a document keeps no more than this many values. */
 const MAX_VITALS = 500;
+/** A request gets this error only if the script has taken its context offline. */
+const OFFLINE = "net::ERR_INTERNET_DISCONNECTED";
 const VITALS = ["ttfb", "fcp", "lcp", "inp", "cls"];
 const RATINGS = ["good", "needs-improvement", "poor"];
 
@@ -64,7 +66,7 @@ export class Traffic {
       case "Network.loadingFinished":
         return open && this.#finish(open, params.encodedDataLength);
       case "Network.loadingFailed":
-        if (open !== undefined && !params.canceled) this.#failIfPage(open);
+        if (open !== undefined && !params.canceled && params.errorText !== OFFLINE) this.#failIfPage(open);
         return open && this.#finish(open, null);
       case "Runtime.bindingCalled":
         return params.name === BINDING ? this.#noteVital(session, params.payload) : undefined;
