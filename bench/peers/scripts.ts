@@ -70,7 +70,8 @@ export function k6Script(task: Task, connections: number, source: string): strin
   const { workload } = task;
   if (RECORDED.includes(workload)) {
     const one = { ...executorOf(task, RECORDED_VUS), gracefulStop: "0s" };
-    return `${source}export const options = ${JSON.stringify({ scenarios: { one }, tags: { instance: "bench" } })};\n`;
+    const thresholds = { checks: ["rate>=0"], http_req_failed: ["rate<=1"] };
+    return `${source}export const options = ${JSON.stringify({ scenarios: { one }, thresholds, tags: { instance: "bench" } })};\n`;
   }
   const vus = workload === "open" ? { preAllocatedVUs: connections, maxVUs: connections } : {};
   // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.

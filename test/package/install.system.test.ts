@@ -118,8 +118,8 @@ for (const [kind, source, flags] of [
     const command = join(prefix, "bin/loadswarm");
     before(() => succeed("npm", ["install", "-g", "--prefix", prefix, ...flags, source]));
 
-    it("takes at most 117 MB, and runs a URL", async () => {
-      assert.ok(sizeBytes(prefix) <= 117e6, `${sizeBytes(prefix)} bytes`);
+    it("takes at most 132 MB, and runs a URL", async () => {
+      assert.ok(sizeBytes(prefix) <= 132e6, `${sizeBytes(prefix)} bytes`);
       assert.equal((await succeed(command, ["--version"])).stdout, `${manifest.version}\n`);
       await succeed(command, ["run", `${target}/${kind}/url`, "-n", "7"]);
       assert.equal(hits.get(`/${kind}/url`), 7);

@@ -174,9 +174,9 @@ for (const kind of ["plain", "processor"])
     assert.equal(bodyOf(`/${kind}`), "B&2", stderr);
   });
 
-it("sends no Secure cookie from a k6 script to loopback, as k6 does not", async () => {
+it("sends a Secure cookie from a k6 script to loopback, as k6 does", async () => {
   const script = `import http from "k6/http";
     export default () => { http.get("${target}/moved"); http.get("${target}/k6"); };`;
   await loadswarm("run", file("script.js", script));
-  assert.deepEqual(received.get("/k6"), { body: "", cookie: undefined });
+  assert.deepEqual(received.get("/k6"), { body: "", cookie: "sid=s1" });
 });
