@@ -83,7 +83,7 @@ export class EventLoop {
   #waiting: (() => void)[] | null = null;
   #hasReturned = false;
   #afterReturn: Set<() => void> | null = null;
-  /** The reasons of the promises that were rejected without a handler, which the running code may still add. */
+  /** Maps each promise that was rejected without a handler to its reason. The running code may still add a handler. */
   #rejections: Map<Promise<unknown>, unknown> | null = null;
 
   constructor(instance: Instance, owner: LoopOwner) {

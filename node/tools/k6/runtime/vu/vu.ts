@@ -47,6 +47,7 @@ export interface Builtins {
   senderOf(scope: Scope, session: Session, vu: Vu | null): RequestSender;
 }
 
+/** A script is taken to have promises if its compiled code has one of these words. */
 const SIGNS_OF_PROMISES = ["Promise", ASYNC_MARK, "k6/experimental/", "k6/secrets", "subtle"];
 const RETURNED: Outcome = { kind: "returned", result: undefined };
 const OUTSIDE_ITERATION =
