@@ -1,4 +1,4 @@
-# `kubectl apply -k k8s` applies the default overlay. docs/helm.md shows how to set your own image and targets.
+# `kubectl apply -k k8s` applies the default overlay. docs/kubernetes.md shows how to set your own image and targets.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -22,12 +22,11 @@ function entryOf(page) {
  */
 function withSubpages(page) {
   if (!existsSync(join(DOCS, page))) return entryOf(page);
-  const text = existsSync(join(DOCS, `${page}.md`)) ? readFileSync(join(DOCS, `${page}.md`), "utf8") : "";
+  const text = readFileSync(join(DOCS, `${page}.md`), "utf8");
   const items = readdirSync(join(DOCS, page))
     .toSorted((a, b) => text.indexOf(`/${a})`) - text.indexOf(`/${b})`))
     .map((file) => entryOf(`${page}/${file.replace(/\.md$/, "")}`));
-  const own = text === "" ? { text: "Decisions" } : entryOf(page);
-  return { ...own, collapsed: true, items };
+  return { ...entryOf(page), collapsed: true, items };
 }
 
 /** The index lists the pages by task, each task under a heading. */
@@ -86,7 +85,7 @@ const miniSearch = {
     fuzzy: (term) => (term.length > 5 ? 0.2 : false),
     prefix: (term) => term.length > 2,
     boost: { title: 3, text: 2, titles: 1 },
-    boostDocument: (id) => (id.includes("/internals/") ? 0.3 : /\/(guide|troubleshooting)/.test(id) ? 1.5 : 1),
+    boostDocument: (id) => (id.includes("/troubleshooting") ? 1.5 : 1),
   },
 };
 
@@ -98,7 +97,7 @@ export default {
     ["link", { rel: "icon", href: LOGO }],
     ["style", {}, readFileSync(join(DOCS, ".vitepress/style.css"), "utf8")],
   ],
-  srcExclude: [".vitepress/**"],
+  srcExclude: [".vitepress/**", "internals/**"],
   markdown: {
     // The pages have no HTML, and their braces are loadswarm's templates.
     html: false,
@@ -130,7 +129,7 @@ export default {
   themeConfig: {
     logo: LOGO,
     nav: [
-      { text: "Guide", link: "/guide/start" },
+      { text: "Start", link: "/start" },
       { text: `Version ${VERSION}`, link: "/install" },
     ],
     sidebar,

@@ -1,62 +1,73 @@
-// Generates the commands, options and routes in docs/cli and docs/api.md.
+// Generates the commands and options in docs/cli.md, and the routes in docs/api.md.
 
 import { COMMON } from "../../node/cli/args/common-options.ts";
 import { VISIBLE_SPECS } from "../../node/cli/args/destination.ts";
 import { GROUPS, grouped } from "../../node/cli/args/groups.ts";
-import { defaultText, usageText } from "../../node/cli/args/help.ts";
+import { defaultText, flagText, usageText } from "../../node/cli/args/help.ts";
 import type { CommandSpec } from "../../node/cli/args/options.ts";
 import type { OptionSpec } from "../../node/loader/options/spec.ts";
 import { code, sentence } from "./markdown.ts";
 import { pageWith } from "./pages.ts";
 import { routeTable } from "./routes.ts";
 
-const COMMANDS: Readonly<Record<string, CommandSpec>> = VISIBLE_SPECS;
-const FOR_SWARMS = "agent publish status console watch scale stop keygen plan-capacity sim".split(" ");
-const FOR_KUBERNETES = ["up", "job", "down"];
-const FOR_TESTS = Object.keys(COMMANDS).filter((name) => ![...FOR_SWARMS, ...FOR_KUBERNETES].includes(name));
+const { run, ...others } = VISIBLE_SPECS;
+const COMMANDS: readonly [string, CommandSpec][] = Object.entries({ run, ...others });
 const SHARED = [["Common options", COMMON] as const, ...GROUPS];
 
-const anchorOf = (title: string): string => title.toLowerCase().replaceAll(" ", "-");
+const linkTo = (text: string, heading: string): string => `[${text}](#${heading.toLowerCase().replaceAll(" ", "-")})`;
 const shortTitle = (title: string): string =>
   title
     .replace(/(.*) options for a URL/, "URL $1")
     .replace(" options", "")
-    .replace(/(?<= )./, (first) => first.toLowerCase());
+    .toLowerCase()
+    .replace("url", "URL");
+
+/** Each place lists its options. One that an earlier place has described in the same words is only named. */
+const PLACES = [
+  ...SHARED.map(([title, options]) => ({ link: linkTo(title.toLowerCase().replace("url", "URL"), title), options })),
+  ...COMMANDS.map(([name, command]) => ({
+    link: linkTo(code(name), `loadswarm ${name}`),
+    options: grouped(command).own,
+  })),
+];
 
 export const PAGES = [
-  ...Object.entries({ "tests.md": FOR_TESTS, "swarms.md": FOR_SWARMS, "kubernetes.md": FOR_KUBERNETES }).map(
-    ([file, names]) =>
-      pageWith(`docs/cli/${file}`, { commands: names.map((name) => commandSection(name)).join("\n\n") }),
-  ),
-  pageWith("docs/cli/options.md", { groups: SHARED.map(groupSection).join("\n\n") }),
+  pageWith("docs/cli.md", {
+    commands: COMMANDS.map(commandSection).join("\n\n"),
+    groups: SHARED.map(([title, options]) => `### ${title}\n\n${options.map(optionLine).join("\n")}`).join("\n\n"),
+  }),
   pageWith("docs/api.md", { routes: await routeTable() }),
 ];
 
-function groupSection([title, options]: (typeof SHARED)[number]): string {
-  return `## ${title}\n\n${flagList(options)}`;
-}
-
-function commandSection(name: string): string {
-  const command = COMMANDS[name]!;
+function commandSection([name, command]: (typeof COMMANDS)[number], index: number): string {
   const { own, groups } = grouped(command);
-  const links = groups.map(([title]) => `[${shortTitle(title)}](options.md#${anchorOf(title)})`);
+  const firstPlaceOf = (option: OptionSpec) =>
+    PLACES.find(({ options }) => options.some((other) => optionLine(other) === optionLine(option)))!;
+  const here = PLACES[SHARED.length + index]!;
+  const byPlace = Map.groupBy(own, firstPlaceOf);
+  const lines = [
+    ...(byPlace.get(here) ?? []).map(optionLine),
+    ...[...byPlace]
+      .filter(([place]) => place !== here)
+      .map(([{ link }, options]) => `- ${options.map(({ name }) => code(`--${name}`)).join(", ")}: See ${link}.`),
+  ];
   const usage = usageText(name, command).replace(" [OPTIONS]", "");
   return [
-    `## loadswarm ${name}`,
+    `### loadswarm ${name}`,
     `${command.positionals.length === 0 ? "" : `${code(usage)}: `}${sentence(command.summary)}`,
-    ...(own.length === 0 ? [] : [flagList(own)]),
-    ...(links.length === 0 ? [] : [`Shared options: ${links.join(", ")}.`]),
-  ].join("\n\n");
+    lines.join("\n"),
+    groups.length === 0
+      ? ""
+      : `Shared options: ${groups.map(([title]) => linkTo(shortTitle(title), title)).join(", ")}.`,
+  ]
+    .filter((part) => part !== "")
+    .join("\n\n");
 }
 
-function markOf(option: OptionSpec): string {
-  return option.flagOnly || option.name === "help" ? "†" : "";
-}
-
-function flagList(options: readonly OptionSpec[]): string {
-  const flags = options.map((option) => {
-    const fixed = defaultText(option);
-    return code(fixed === null ? `--${option.name}` : `--${option.name}=${fixed}`) + markOf(option);
-  });
-  return flags.join(", ");
+function optionLine(option: OptionSpec): string {
+  const mark = option.flagOnly || option.name === "help" ? "†" : "";
+  const usual = defaultText(option);
+  // A help text may begin with a value, such as `native`, which a capital would make wrong.
+  const help = sentence(`: ${option.help}${usual === null ? "" : ` (default: ${code(usual)})`}`);
+  return `- ${code(flagText(option))}${mark}${help}`;
 }

@@ -53,10 +53,12 @@ it("every relative link leads to a file and a heading that exist", () => {
 it("every link in the package leads to a file or a folder of the package", () => {
   const listing = execFileSync("npm", ["pack", "--dry-run", "--json"], { cwd: ROOT, encoding: "utf8" });
   const packed: string[] = Object.values(JSON.parse(listing))[0].files.map(({ path }) => path);
-  assert.ok(packed.includes("README.md"));
+  assert.ok(packed.includes("README.md") && !packed.some((file) => file.startsWith("docs/internals/")));
   const dead = packed
     .filter((file) => file.endsWith(".md"))
     .flatMap(linksOf)
+    // The README is also the front page of the repository.
+    .filter(({ place }) => place !== "README.md: ](CONTRIBUTING.md)")
     .filter(({ target }) => !packed.some((file) => file === target || file.startsWith(join(target, "/"))));
   assert.deepEqual(
     dead.map(({ place }) => place),
@@ -93,22 +95,6 @@ it("every npm script that is named exists", () => {
       .map(([command]) => `${file}: ${command}`),
   );
   assert.deepEqual(missing, []);
-});
-
-it("the README has fewer than 900 words", () => {
-  const words = read("README.md").match(/\S+/g)!.length;
-  assert.ok(words < 900, `it has ${words}`);
-});
-
-it("the manual, with the README, has at most 91,300 words", () => {
-  const pages = MARKDOWN.filter((file) => /^(docs\/|README)/.test(file));
-  const words = pages.map(read).join("\n").match(/\S+/g)!.length;
-  assert.ok(words <= 91_300, `it has ${words}`);
-});
-
-it("the guarantees have at most 1,500 words", () => {
-  const words = read("docs/guarantees.md").match(/\S+/g)!.length;
-  assert.ok(words <= 1500, `they have ${words}`);
 });
 
 it("a test or CI runs every command of the README", () => {

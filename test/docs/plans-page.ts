@@ -95,7 +95,7 @@ function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }:
   return type === "object" ? "map" : type === "array" ? "list" : [type ?? "any"].flat().join(", ");
 }
 
-const AS_CHECK = "As in [`expect`](reference-steps.md#checks).";
+const AS_CHECK = "As in [`expect`](#checks).";
 /** The schema's descriptions of these keys repeat that of another key, or a page of the manual. */
 const REFERRALS: Record<string, string> = {
   order: "[Which row](data.md#which-row-an-iteration-gets) an iteration gets. Default: `sequence`.",
@@ -206,7 +206,7 @@ function scenarioSections(executors: readonly JsonSchema[]): Record<string, stri
         first,
         common.filter((key) => key !== "executor" && !brokers.includes(key)),
       ),
-      [brokers.map(code).join(", "), "map", "The [connection](reference-protocols.md#mqtt-settings) of each VU."],
+      [brokers.map(code).join(", "), "map", "The [connection](#mqtt-settings) of each VU."],
     ]),
     executors: sections.join("\n\n"),
     http: keyTable(keyRows(first.properties!["http"]!)),
@@ -305,13 +305,4 @@ function allSections(): Record<string, string> {
   };
 }
 
-const { steps, connections, ...rest } = allSections();
-const OF_STEPS = "request part pause choose loop expect tests capture variables functions".split(" ");
-const only = (isOfSteps: boolean) =>
-  Object.fromEntries(Object.entries(rest).filter(([name]) => OF_STEPS.includes(name) === isOfSteps));
-
-export const PAGES = [
-  pageWith("docs/plans/reference.md", only(false)),
-  pageWith("docs/plans/reference-steps.md", only(true)),
-  pageWith("docs/plans/reference-protocols.md", { steps, connections }),
-];
+export const PAGES = [pageWith("docs/plans/reference.md", allSections())];

@@ -1,10 +1,17 @@
 // Reads the code blocks of a page, and compares the output that it shows with what a command has printed.
 
+import { FILES, read } from "../conventions/repository.ts";
+
+/** These are the pages for users. The site and the package have no others. */
+export const MANUAL = FILES.filter((file) => /^docs\/(?!internals\/).*\.md$/.test(file));
+
 /** A comment such as `<!-- not run: REASON -->` before a block keeps the tests from running it. */
 export function blocksOf(page: string) {
   const blocks = page.matchAll(/^(<!-- not run: [^\n]*\n\n)?```(\w+)\n(.*?)^```/gms);
   return [...blocks].map(([, comment, language, text]) => ({ language, text, isRun: comment === undefined }));
 }
+
+export const openingBlocksOf = (file: string) => blocksOf(read(file).split("\n## ")[0]!);
 
 /** Leaves out what differs between runs: ids, padding and measured numbers. A number that decides a result stays. */
 function shapeOf(line: string): string {

@@ -10,9 +10,7 @@ export const STATED_VERSION = /(?<=\bloadswarm[:-]|\bnewTag: |^version: |^appVer
 export const VERSIONED_FILES = [
   "Dockerfile",
   "README.md",
-  "docs/guide/cluster.md",
-  "docs/guide/node-pool.md",
-  "docs/helm.md",
+  "docs/node-pool.md",
   "docs/install.md",
   "docs/kubernetes.md",
   "k8s/chart/Chart.yaml",

@@ -198,8 +198,8 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
     assert.ok(sustainedRate > 45 && firstFailingRate < 55, stderr);
   });
 
-  it("accepts the queries of the guide", async () => {
-    const guide = readFileSync(new URL("../../docs/guide/stop.md", import.meta.url), "utf8");
+  it("accepts the queries of the manual", async () => {
+    const guide = readFileSync(new URL("../../docs/stop.md", import.meta.url), "utf8");
     const queries = Array.from(guide.matchAll(/^ {4}\w+: '(.*)'$/gm), ([, query]) => query);
     assert.equal(queries.length, 4);
     for (const query of queries) await prometheus.query(query);

@@ -307,7 +307,7 @@ describe("overlays/dev", { skip }, () => {
 });
 
 describe("a user's own overlay", { skip }, () => {
-  it("has the effect that docs/helm.md describes", () => {
+  it("has the effect that docs/kubernetes.md describes", () => {
     const shown = blockBelow("With Kustomize");
     const all = ownOverlay((pathTo) => shown.replace("../k8s/overlays", pathTo("overlays")));
     assert.deepEqual(all.flatMap(errorsOf), []);

@@ -1,4 +1,4 @@
-// Types the commands of docs/guide/node-pool.md on a real cluster. One run lasts from "Publish" to "Stop", and is judged by
+// Types the commands of docs/node-pool.md on a real cluster. One run lasts from "Publish" to "Stop", and is judged by
 // what nginx received and by what the dashboards' queries find in Prometheus.
 // Kind: real-time, because its run must keep its rate while the cluster needs both cores.
 
@@ -15,7 +15,7 @@ import { documentedIn, filledIn, type Replacements } from "./cluster/manual.ts";
 import { bed, inCluster, step } from "./cluster/steps.ts";
 import { type Agent, assertExact, type Ended, RATE } from "./cluster/testbed.ts";
 
-const PAGE = read("docs/guide/node-pool.md").replace(/\\\n */g, "");
+const PAGE = read("docs/node-pool.md").replace(/\\\n */g, "");
 const typed = new Set<string>();
 
 function line(command: string, replacements?: Replacements): string {

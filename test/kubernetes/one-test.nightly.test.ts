@@ -1,4 +1,4 @@
-// Follows docs/guide/cluster.md with `loadswarm up --rm`, as a user who has only the role admin in a company's namespace.
+// Follows docs/kubernetes.md with `loadswarm up --rm`, as a user who has only the role admin in a company's namespace.
 // Kind: real-time, because its runs must keep their rates while the cluster needs both cores.
 
 import assert from "node:assert/strict";

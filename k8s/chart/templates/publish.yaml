@@ -1,7 +1,7 @@
 {{- /* Helm runs this hook only when it installs the release, so no restart, upgrade or rollback repeats the test. */}}
 {{- if and .Values.publishOnce (include "loadswarm.plan" .) }}
 {{- if or (not (and .Values.operators .Values.api.enabled (has "loadswarm-api" .Values.api.hosts))) (hasKey .Values.options "LOADSWARM_API_CERT") }}
-{{- fail "a Job publishes the test once, and needs operators, api.enabled, loadswarm-api in api.hosts, and no LOADSWARM_API_CERT (see Jobs in docs/helm.md); with publishOnce=false the agents publish it instead, and every new swarm repeats it" }}
+{{- fail "a Job publishes the test once, and needs operators, api.enabled, loadswarm-api in api.hosts, and no LOADSWARM_API_CERT (see Jobs in docs/kubernetes.md); with publishOnce=false the agents publish it instead, and every new swarm repeats it" }}
 {{- end }}
 {{- $pod := (include "loadswarm.agents" (dict "root" . "file" "overlays/deployment/deployment.yaml") | fromYaml).spec.template.spec }}
 {{- $agent := first $pod.containers }}

@@ -51,8 +51,8 @@ export function overallHelp(own: Commands, ofTools: Commands): string {
     ...groups,
     "Load goes only to this machine until you name a host with --allow-target.",
     "loadswarm help COMMAND lists the options of a command. Most can also be set in",
-    "LOADSWARM_<OPTION> variables or in --config FILE. The guide begins at",
-    "$(npm root -g)/loadswarm/docs/guide/start.md.",
+    "LOADSWARM_<OPTION> variables or in --config FILE. The manual begins at",
+    "$(npm root -g)/loadswarm/docs/start.md.",
     "",
   ].join("\n");
 }

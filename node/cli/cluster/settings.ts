@@ -99,7 +99,7 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
     throw usageError(`--memory is below ${MIN_MEMORY_MIB}MiB`, "Give it with its unit, as in --memory 1GiB.");
   for (const entry of allowTargets ?? []) checkAllowEntry(entry);
   if (remoteWriteUrl) {
-    const login = "for a receiver that needs a login, install the chart: see docs/helm.md";
+    const login = "for a receiver that needs a login, install the chart: see docs/kubernetes.md";
     checkPushUrl(remoteWriteUrl, "--remote-write-url", { example: "http://prometheus:9090/api/v1/write", login });
   }
   if (pullSecret) checkObjectName("--pull-secret", pullSecret);

@@ -261,6 +261,6 @@ async function likeAgents(open: () => Promise<Kubectl>): Promise<Pick<Job, "imag
   const hint =
     newest === undefined
       ? `Start them: ${loadswarmText(kubectl.place, "up")}`
-      : "The chart makes it with its value api.enabled. “Jobs” in docs/helm.md has the commands.";
+      : "The chart makes it with its value api.enabled. “Jobs” in docs/kubernetes.md has the commands.";
   throw usageError(`${placeText(kubectl.place)} ${problem}`, hint);
 }

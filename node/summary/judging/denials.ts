@@ -315,7 +315,7 @@ const STRICT: readonly DenyingRule[] = [
   },
   starvedBrowser(
     false,
-    "A browser was [short of CPU](../guide/browser.md#cpu-and-memory) in over a tenth of its iterations.",
+    "A browser was [short of CPU](../browser.md#cpu-and-memory) in over a tenth of its iterations.",
   ),
   {
     topic: "condition skipped",
@@ -378,7 +378,7 @@ const UNSEEN: DenyingRule = {
 const OF_BASELINES: readonly DenyingRule[] = [
   {
     topic: "baseline",
-    when: "The run is worse than its [baselines](compare.md#baselines) by more than `--max-worse`.",
+    when: "The run is worse than its [baselines](../gate.md#baselines) by more than `--max-worse`.",
     ...decides("target", EXIT.thresholdsFailed, "failed"),
     find: onlyIf(({ baseline }) => baseline?.result === "failed", baselineReasons),
     about: ["failures", "times"],

@@ -279,7 +279,7 @@ const OF_THE_RESULTS: readonly HarmlessRule[] = [
   warns(
     [
       "uneven instance",
-      "An instance of the target [stands out](where.md#who-stands-out).",
+      "An instance of the target [stands out](failures.md#who-stands-out).",
       "The thresholds cover all.",
     ],
     (one) => outlierTexts(instanceRows(one), () => "check that instance of the target"),

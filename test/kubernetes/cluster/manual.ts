@@ -1,10 +1,10 @@
-// Takes commands and files from docs/kubernetes.md and docs/helm.md, so that the tests run what they say.
+// Takes commands and files from docs/kubernetes.md, so that the tests run what they say.
 
 import assert from "node:assert/strict";
 import { read } from "../../conventions/repository.ts";
 import { REGISTRY } from "./address.ts";
 
-const PAGE = read("docs/kubernetes.md") + read("docs/helm.md");
+const PAGE = read("docs/kubernetes.md");
 
 /** Maps a placeholder of the page, or a figure that is too large for this cluster, to what takes its place. */
 export type Replacements = Readonly<Record<string, string>>;

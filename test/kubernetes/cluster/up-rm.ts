@@ -5,9 +5,7 @@ import { blockAfter } from "./manual.ts";
 import { bed } from "./steps.ts";
 import { IMAGE } from "./up-steps.ts";
 
-export const [BUILD, UP] = blockAfter("# Run on a cluster", read("docs/guide/cluster.md"), { IMAGE })
-  .trim()
-  .split("\n");
+export const [BUILD, UP] = blockAfter("# Run on a cluster", read("docs/kubernetes.md"), { IMAGE }).trim().split("\n");
 export const up = (flags: string, file: string) =>
   `KUBECONFIG=team ${UP!.replace(" -- ", ` --patch pods.yaml ${flags} -- `).replace("script.js", file)}`;
 export const leftovers = async () =>

@@ -41,7 +41,7 @@ test("changing the literal text leaves variables alone", () => {
 });
 
 test("the plan reference names every built-in variable", () => {
-  const reference = readFileSync(new URL("../../../docs/plans/reference-steps.md", import.meta.url), "utf8");
+  const reference = readFileSync(new URL("../../../docs/plans/reference.md", import.meta.url), "utf8");
   assert.deepEqual(
     Object.keys(BUILTINS).filter((name) => !reference.includes(`\`${name}\``)),
     [],

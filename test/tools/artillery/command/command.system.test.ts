@@ -35,7 +35,7 @@ function totalsWith(counters, values) {
 }
 
 it("has every flag in the manual", () => {
-  const manual = readFileSync(new URL("../../../../docs/from-artillery.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../../../docs/artillery.md", import.meta.url), "utf8");
   for (const { name } of [...RUN_FLAGS, ...QUICK_FLAGS]) assert.ok(manual.includes(`\`--${name}\``), name);
 });
 

@@ -16,7 +16,7 @@ function hasOverlap({ scenarios }): boolean {
 
 /**
  * After scenarios that ran side by side, a later one may have a VU on another agent, or with an arrival rate in another
- * thread. docs/from-k6.md lists this difference.
+ * thread. docs/k6.md lists this difference.
  */
 function mayHaveMoved(script, place: string, name: string): boolean {
   const isLater = script.scenarios.find((one) => one.name === name).wave > 0;
@@ -93,7 +93,7 @@ export function factsOf(script, { iteration, setup }) {
 
 function comparisons(script, received, ofK6) {
   const { vus, constants } = factsOf(script, received);
-  // k6 lends the VUs of a ramp to other scenarios while the ramp is low. docs/from-k6.md lists this difference.
+  // k6 lends the VUs of a ramp to other scenarios while the ramp is low. docs/k6.md lists this difference.
   const mayNeedMore =
     hasOverlap(script) &&
     script.scenarios.some(

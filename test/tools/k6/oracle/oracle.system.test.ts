@@ -33,7 +33,7 @@ const loadswarm: Tool = async (name, flags, env) => {
   return { code: isStrict ? 0 : code, output: stdout + stderr };
 };
 
-/** Each function turns k6's outcome into ours. docs/from-k6.md lists these differences. */
+/** Each function turns k6's outcome into ours. docs/k6.md lists these differences. */
 const BY_DESIGN = {
   "options/abort-on-fail.js": (k6) => ({ ...k6, exitCode: 108 }),
 };

@@ -1,13 +1,16 @@
-// Checks the form of the guide, and those commands of the manual that guide.system.test.ts does not run.
+// Checks the form of the manual, and those of its commands that follow.system.test.ts does not run.
 
 import assert from "node:assert/strict";
+import { dirname } from "node:path";
 import { it } from "node:test";
 import { runCli } from "../cli/fake-io.ts";
-import { FILES, read } from "../conventions/repository.ts";
-import { blocksOf, missingLines } from "./samples.ts";
+import { read } from "../conventions/repository.ts";
+import { blocksOf, MANUAL, missingLines, openingBlocksOf } from "./samples.ts";
 
-const GUIDE = FILES.filter((file) => file.startsWith("docs/guide/"));
-const FOR_USERS = FILES.filter((file) => /^(README|docs\/(?!internals).*)\.md$/.test(file));
+const FOR_USERS = ["README.md", ...MANUAL];
+/** These pages are lists, and have no one subject to show. */
+const LISTS = ["index", "tools", "troubleshooting", "never-tried", "guarantees", "benchmarks", "results/rules"];
+const wordsOf = (...files) => files.map(read).join("\n").match(/\S+/g).length;
 const shellBlocksOf = (file) => blocksOf(read(file)).flatMap(({ language, text }) => (language === "sh" ? text : []));
 
 async function flagsOf(command) {
@@ -18,27 +21,37 @@ async function flagsOf(command) {
   return all.match(/--[a-z][a-z\d-]*/g);
 }
 
-it("every page of the guide opens with a command and its output, and is in the index", () => {
-  for (const file of GUIDE) {
-    const [command, output] = blocksOf(read(file).split("\n## ")[0]);
-    assert.deepEqual([command.language, command.isRun, output.language], ["sh", true, "text"], file);
-    assert.ok(read("docs/index.md").includes(`(${file.slice("docs/".length)})`), file);
-  }
+it("every page opens with an example", () => {
+  const subjects = MANUAL.filter((file) => !LISTS.some((name) => file === `docs/${name}.md`));
+  assert.deepEqual(
+    subjects.filter((file) => openingBlocksOf(file).length === 0),
+    [],
+  );
 });
 
-it("the guide has at most 15,000 words", () => {
-  const words = GUIDE.map(read).join("\n").match(/\S+/g).length;
-  assert.ok(words <= 15_000, `it has ${words}`);
+it("the index or the page of its folder leads to every page", () => {
+  const isListed = (file) => {
+    const path = file.slice("docs/".length);
+    const lists = ["docs/index.md", ...(path.includes("/") ? [`${dirname(file)}.md`] : [])];
+    return path === "index.md" || lists.some((list) => read(list).includes(`(${path})`));
+  };
+  assert.deepEqual(
+    MANUAL.filter((file) => !isListed(file)),
+    [],
+  );
 });
 
-it("the guide's commands for a lasting swarm are those that test/kubernetes/cluster takes from the reference", () => {
-  const ofLastingSwarm = blocksOf(read("docs/kubernetes.md").split("## A swarm that stays")[1])[0].text;
-  assert.deepEqual(shellBlocksOf("docs/guide/cluster.md").slice(1), [ofLastingSwarm]);
+it("the manual has at most 60 pages and 62,000 words", () => {
+  assert.ok(MANUAL.length <= 60, `it has ${MANUAL.length} pages`);
+  assert.ok(wordsOf(...MANUAL) <= 62_000, `it has ${wordsOf(...MANUAL)} words`);
 });
+
+for (const [file, maxWords] of Object.entries({ "README.md": 899, "CHANGELOG.md": 2500, "docs/guarantees.md": 1500 }))
+  it(`${file} has at most ${maxWords} words`, () => assert.ok(wordsOf(file) <= maxWords, `it has ${wordsOf(file)}`));
 
 it("every command in the manual exists and has the flags that are shown", async () => {
   const inBlocks = FOR_USERS.flatMap(shellBlocksOf).flatMap((block) => block.replaceAll("\\\n", "").split("\n"));
-  const inSentences = GUIDE.flatMap((file) => read(file).match(/(?<=`)loadswarm [^`]* --[^`]*/g) ?? []);
+  const inSentences = FOR_USERS.flatMap((file) => read(file).match(/(?<=`)loadswarm [^`]* --[^`]*/g) ?? []);
   const commands = [...inBlocks, ...inSentences].flatMap(
     (line) => /^ *(?:npm run -s loadswarm --|loadswarm) ([a-z][^#|]*)/.exec(line)?.[1].split(" -- ") ?? [],
   );

@@ -1,4 +1,5 @@
-// Follows each page of docs/guide in a shell with the installed package, and compares what it prints with what the page shows.
+// Follows each page that opens with a command and its output. It types the page's commands in a shell with the installed
+// package, and compares what they print with what the page shows.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -27,11 +28,21 @@ import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { DATABASES, Postgres } from "../support/servers/databases.ts";
 import { until } from "../support/until.ts";
-import { blocksOf, missingLines } from "./samples.ts";
+import { blocksOf, MANUAL, missingLines, openingBlocksOf } from "./samples.ts";
 
 const SEPARATOR = "=== next block ===";
-/** A stall changes what these pages print, so they are followed only in the nightly suite, where this file runs alone. */
-const TIMED_PAGES = ["artillery", "first-test", "gate", "limit", "locust", "results", "swarm"];
+/** The nightly suite follows all pages. A stall changes what some of them print, and there this file runs alone. */
+const USUAL_PAGES = [
+  "start",
+  "k6",
+  "browser",
+  "jmeter",
+  "databases",
+  "packages",
+  "your-application",
+  "kubernetes",
+  "team",
+];
 const { launcher, env } = await installedPackage();
 
 /** Runs commands in `folder`, and ends whatever they leave in the background. */
@@ -58,7 +69,7 @@ async function portOf(t, server) {
  * shop.example.com. Resolves to the output and to what the shop has counted.
  */
 function follow(t, name, ownPorts = {}) {
-  if (TIMED_PAGES.includes(name)) return measure((timed) => followOnce(t, name, ownPorts, timed));
+  if (!USUAL_PAGES.includes(name)) return measure((timed) => followOnce(t, name, ownPorts, timed));
   return followOnce(t, name, ownPorts, (check) => check());
 }
 
@@ -90,13 +101,14 @@ async function followOnce(t, name, ownPorts, judge) {
 
   // A block of YAML that begins with a file's name is saved as that file.
   const steps = [];
-  for (const { language, text, isRun } of blocksOf(adapted(read(`docs/guide/${name}.md`)))) {
+  for (const { language, text, isRun } of blocksOf(adapted(read(`docs/${name}.md`)))) {
+    if (!isRun) continue;
     // A script that begins with its name is there from the start, because a page shows its command first.
     const script = language === "js" ? /^\/\/ (\S+\.js)\n/.exec(text)?.[1] : undefined;
     if (script !== undefined) writeFileSync(join(folder, script), text);
     const file = /^# (\S+\.yaml)\n/.exec(text)?.[1];
     if (file !== undefined) steps.push({ commands: `cat > ${file} <<'END'\n${text}END\n` });
-    else if (language === "sh" && isRun) steps.push({ commands: text });
+    else if (language === "sh") steps.push({ commands: text });
     else if (language === "text") steps.at(-1).shown = text;
   }
   const script = steps.map(({ commands }) => `${commands}echo "exit code $? of the block\n${SEPARATOR}"\n`).join("");
@@ -111,8 +123,8 @@ async function followOnce(t, name, ownPorts, judge) {
 
 /** These pages need more than `follow`, or are also judged by what the shop has received. */
 const CHECKS = {
-  async swarm(t) {
-    const { output, shop } = await follow(t, "swarm");
+  async deploy(t) {
+    const { output, shop } = await follow(t, "deploy");
     assert.match(output, /^exit code 111$/m);
     // The killed agent may have sent searches that it never reported, and a VU sends at most five a second.
     const unreported = shop.searches - Number(/^ +search +(\d+)/m.exec(output)[1]);
@@ -123,10 +135,10 @@ const CHECKS = {
   k6: async (t) => assert.equal((await follow(t, "k6")).shop.views, 20),
   browser: async (t) => assert.equal((await follow(t, "browser")).shop.searches, 3),
   jmeter: async (t) => assert.equal((await follow(t, "jmeter")).shop.searches, 10),
-  async database(t) {
+  async databases(t) {
     const server = await Postgres.start();
     t.after(() => server.stop());
-    await follow(t, "database", { 5432: server.port });
+    await follow(t, "databases", { 5432: server.port });
     assert.equal(server.query("SELECT count(*) FROM orders"), "120");
   },
   async grafana(t) {
@@ -136,14 +148,14 @@ const CHECKS = {
   },
   // test/kubernetes/node-pool.nightly.test.ts runs the commands that need a cluster.
   async "node-pool"() {
-    const [command, shown, plan] = blocksOf(read("docs/guide/node-pool.md"));
+    const [command, shown, plan] = blocksOf(read("docs/node-pool.md"));
     const folder = temporaryFolder();
     writeFileSync(join(folder, "pool.yaml"), plan.text);
     assertPrinted(shown.text, await runIn(folder, command.text));
   },
   // The stand-in for kubectl starts no pods. test/kubernetes/cluster runs the page's commands to their end.
-  async cluster() {
-    const [commands, shown] = blocksOf(read("docs/guide/cluster.md").replaceAll("IMAGE", "registry.test/load:a"));
+  async kubernetes() {
+    const [commands, shown] = blocksOf(read("docs/kubernetes.md").replaceAll("IMAGE", "registry.test/load:a"));
     const cluster = new FakeCluster();
     cluster.write("script.js", "export default function () {}");
     // The page says that `run` may follow the `--` too, which the tests with a real cluster do not try.
@@ -159,19 +171,21 @@ const NEEDS = {
   locust: LOCUST_2,
   jmeter: JMETER,
   browser: { skip: WITHOUT_CHROMIUM },
-  database: DATABASES,
+  databases: DATABASES,
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
 
-describe("the guide", () => {
-  for (const file of FILES.filter((file) => file.startsWith("docs/guide/"))) {
-    const name = basename(file, ".md");
-    if (TIMED_PAGES.includes(name) && !IS_NIGHTLY) continue;
+describe("the manual", () => {
+  for (const file of MANUAL) {
+    const [command, output] = openingBlocksOf(file);
+    if (command?.language !== "sh" || !command.isRun || output?.language !== "text") continue;
+    const name = file.slice("docs/".length, -".md".length);
+    if (!USUAL_PAGES.includes(name) && !IS_NIGHTLY) continue;
     it(`${file} works as it is written`, NEEDS[name] ?? {}, (t) => (CHECKS[name] ?? follow)(t, name));
   }
 });
 
-it("the guide's login with a form sends the hidden token, and keeps the session", async (t) => {
+it("the manual's login with a form sends the hidden token, and keeps the session", async (t) => {
   const received = [];
   async function respond(request, response) {
     const { method, url, headers } = request;
@@ -182,7 +196,7 @@ it("the guide's login with a form sends the hidden token, and keeps the session"
     else response.end("Sign out");
   }
   const target = `http://127.0.0.1:${await portOf(t, createServer(respond))}`;
-  const keys = parse(blocksOf(read("docs/guide/your-application.md")).at(-1).text);
+  const keys = parse(blocksOf(read("docs/your-application.md")).at(-1).text);
   const scenario = { executor: "constant-vus", vus: 1, duration: "1s", flow: [{ get: "/cart" }], ...keys };
   const folder = temporaryFolder();
   writeFileSync(join(folder, "plan.json"), JSON.stringify({ name: "form", target, scenarios: { scenario } }));
