@@ -298,17 +298,8 @@ export class Mesh implements Network {
     }
   }
 
-  /**
-   * Runs `work` and charges its CPU time to the peer. Wall time would also charge the peer for time in which this
-   * process was stopped or waiting for a CPU.
-   */
   #chargeCpu<T>(peer: string, work: () => T): T {
-    const sinceMs = cpuMs();
-    try {
-      return work();
-    } finally {
-      this.#limits.worked(peer, cpuMs() - sinceMs, this.#isMember(peer), performance.now());
-    }
+    return this.#limits.charge(peer, this.#isMember(peer), work);
   }
 
   #isMember(peer: string): boolean {
@@ -366,12 +357,6 @@ export class Mesh implements Network {
     this.#links.droppedFrames += waiting.length;
     this.#waiting.delete(peer);
   }
-}
-
-/** Returns this thread's CPU time. The call takes 1 us. Linux counts in steps of up to 4 ms, so only sums are accurate. */
-function cpuMs(): number {
-  const { user, system } = process.threadCpuUsage();
-  return (user + system) / 1000;
 }
 
 /** Waits for `waitMs` and resolves to true. Resolves to false at once if `waitMs` is null, which means refused. */

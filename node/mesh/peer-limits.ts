@@ -79,6 +79,19 @@ export class PeerLimits {
     return Math.max(frames.take(1, nowMs), frameBytes.take(sizeBytes, nowMs), work.take(0, nowMs));
   }
 
+  /**
+   * Runs `work` and charges its CPU time to the peer. Wall time would also charge the peer for time in which this process
+   * was paused or waiting for a CPU. The peer's heartbeats and stops would then be held back ten times as long.
+   */
+  charge<T>(peer: string, isMember: boolean, work: () => T): T {
+    const sinceMs = cpuMs();
+    try {
+      return work();
+    } finally {
+      this.worked(peer, cpuMs() - sinceMs, isMember, performance.now());
+    }
+  }
+
   /** Records that processing a peer's data used `workMs` of main-thread time. */
   worked(peer: string, workMs: number, isMember: boolean, nowMs: number): void {
     this.#of(peer, nowMs).work.take(workMs, nowMs);
@@ -160,4 +173,10 @@ export class PeerLimits {
     }
     if (this.#peers.size >= MAX_PEERS) this.#peers.delete(this.#peers.keys().next().value!);
   }
+}
+
+/** Returns this thread's CPU time. The call takes 1 us. Linux counts in steps of up to 4 ms, so only sums are accurate. */
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
 }

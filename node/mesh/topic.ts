@@ -59,24 +59,21 @@ export function listenToTopic(
   };
   pubsub.topicValidators.set(TOPIC, (from, { data }) => {
     const peer = from.toString();
-    const sinceMs = performance.now();
+    const nowMs = performance.now();
     events.heard(data.length);
     const isMember = events.isMember(peer);
-    if (!limits.message(peer, data.length, isMember, sinceMs) || (!isMember && limits.nonMemberWaitMs(sinceMs) > 0)) {
+    if (!limits.message(peer, data.length, isMember, nowMs) || (!isMember && limits.nonMemberWaitMs(nowMs) > 0)) {
       events.dropped();
       return TopicValidatorResult.Ignore;
     }
     try {
       const refused = operators?.refused;
-      events.frame(decodeRuns(data, operators));
+      limits.charge(peer, isMember, () => events.frame(decodeRuns(data, operators)));
       // A refused run is forwarded only over the links. Its sender is not penalised, because it may not have operators configured yet.
       return operators?.refused === refused ? TopicValidatorResult.Accept : TopicValidatorResult.Ignore;
     } catch (cause) {
       events.malformed(peer, data.length, cause);
       return TopicValidatorResult.Reject;
-    } finally {
-      const nowMs = performance.now();
-      limits.worked(peer, nowMs - sinceMs, isMember, nowMs);
     }
   });
   pubsub.subscribe(TOPIC);

@@ -85,6 +85,22 @@ it("an agent that gets no CPU time gives up the frames of a non-member that has 
   assert.ok(a.frames.length > 0 && a.frames.length < 900, `${a.frames.length} frames were read`);
 });
 
+it("a pause while a peer's gossip is handled does not hold back that peer's heartbeats and stops", async () => {
+  await using a = await startNode({}, () => true);
+  await using b = await startNode({ join: [a.at] });
+  await linked(a, b);
+  await until("b knows that a listens", () => b.mesh.counters().gossip.listeners === 1);
+  a.topics.push = (one) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4000);
+    return Array.prototype.push.call(a.topics, one);
+  };
+  b.mesh.broadcast({ runs: [RUN] });
+  await until("a has handled the gossip", () => a.topics.length > 0);
+  for (const id of [1, 2]) b.mesh.send(a.record, query(id));
+  // If the pause counted as b's work, the second frame would wait for 25 s.
+  await until("both frames are read", () => queryIdsOf(a).includes(2), 15_000);
+});
+
 describe("a silently dead connection", { concurrency: true }, () => {
   for (const [what, fill] of [
     ["with no data in flight", 0],
