@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { CookieJar } from "../../../../node/protocols/http/cookies.ts";
-import { planOf, rate, run, scenario, step } from "../../../engine/support.ts";
+import { ENDLESS_MS, planOf, rate, run, scenario, step } from "../../../engine/support.ts";
 import { clientOf, listen } from "../h1/servers.ts";
 import {
   data,
@@ -75,9 +75,9 @@ for (const streams of [1, 8]) {
     });
     await using target = await listen(server);
     const flow = [step("/{{ iterationInTest }}")];
-    const { last } = await run(
-      planOf(target.origin, scenario(rate(400, 400, 1_000), flow, { http: { version: 2, streams } })),
-    );
+    // A request that the end of the graceful stop interrupts has no result, and a long pause of this process can cause that.
+    const more = { http: { version: 2, streams }, gracefulStopMs: ENDLESS_MS };
+    const { last } = await run(planOf(target.origin, scenario(rate(400, 400, 1_000), flow, more)));
     const [{ requests, failed } = assert.fail()] = last.byStep.steps;
     assert.equal(new Set(seen).size, seen.length);
     assert.ok(failed > 0);
