@@ -101,14 +101,12 @@ it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),
   );
-  // A new block needs a test. examples.system.test.ts runs the third, which has the commands of other tools.
-  const [ofClone, ofCluster, , ...others] = blocks;
+  // A new block needs a test. examples.system.test.ts runs the first one's test, and the second, which is for other tools.
+  const [[install], , ofCluster, ...others] = blocks;
   assert.deepEqual(others, []);
-  const ofCi = read(".ci/run")
-    .replace(/ \|\| status=\$\?$/gm, "")
-    .split("\n");
-  assert.deepEqual(ofClone, ["npm run demo", "npm test"]);
-  for (const command of ofClone) assert.ok(ofCi.includes(command), command);
+  const ofCi = read(".ci/run").replace(/ \|\| status=\$\?$/gm, "");
+  for (const command of read("README.md").match(/(?<=`)npm [^`]*/g))
+    assert.ok(ofCi.includes(`\n${command}\n`), command);
   // test/kubernetes/up.nightly.test.ts types these three, and takes the first from the reference.
   assert.deepEqual(ofCluster, [
     /^## A swarm that stays$.*?^```sh\n([^\n]*)/ms.exec(read("docs/kubernetes.md"))![1],
@@ -116,5 +114,5 @@ it("a test or CI runs every command of the README", () => {
     "kubectl -n loadswarm scale deployment/loadswarm --replicas=200",
   ]);
   // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
-  assert.ok(read("README.md").includes('`npm install -g "./$(npm pack --silent)"`'));
+  assert.equal(install, 'npm install -g "./$(npm pack --silent)"');
 });

@@ -55,7 +55,7 @@ const readmeBlocksOf = (wanted) => blocksOf(README).flatMap(({ language, text })
 function runReadmeTest(url) {
   const file = join(temporaryFolder(), "test.js");
   writeFileSync(file, readmeBlocksOf("js")[0].replace("http://127.0.0.1:8080", url));
-  const [, flags] = /`loadswarm run test\.js (.*?)`/.exec(README);
+  const [, flags] = /^loadswarm run test\.js (.*?) +#/m.exec(README);
   return loadswarm("run", file, ...flags.split(" "));
 }
 
@@ -95,7 +95,7 @@ class User(HttpUser):
   const { launcher, env } = await installedPackage();
   symlinkSync(launcher, join(folder, "loadswarm"));
   const setUp = `cd ${folder}; export PATH=${folder}:${dirname(LOCUST_2.python)}:$PATH XDG_CACHE_HOME=${env.XDG_CACHE_HOME}`;
-  const [, , [, ofOthers]] = read("README.md").matchAll(/^```sh\n(.*?)^```/gms);
+  const ofOthers = readmeBlocksOf("sh")[1];
   // A minute of Locust would show no more than five seconds do.
   for (const command of ofOthers.replace("-t 1m", "-t 5s").trim().split("\n")) {
     await fetch(`${target.url}/reset`, { method: "POST" });
