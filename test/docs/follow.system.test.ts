@@ -139,7 +139,14 @@ const CHECKS = {
     const server = await Postgres.start();
     t.after(() => server.stop());
     await follow(t, "databases", { 5432: server.port });
-    assert.equal(server.query("SELECT count(*) FROM orders"), "120");
+    assert.equal(server.query("SELECT count(*) FROM orders"), "100");
+  },
+  async packages(t) {
+    const server = await Postgres.start();
+    t.after(() => server.stop());
+    server.query("CREATE TABLE orders (id serial, customer int)");
+    await follow(t, "packages", { 5432: server.port });
+    assert.equal(server.query("SELECT count(*) FROM orders"), "20");
   },
   async grafana(t) {
     const prometheus = await Prometheus.start();
@@ -172,6 +179,7 @@ const NEEDS = {
   jmeter: JMETER,
   browser: { skip: WITHOUT_CHROMIUM },
   databases: DATABASES,
+  packages: DATABASES,
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
 
