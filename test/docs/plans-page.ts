@@ -96,44 +96,106 @@ function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }:
 }
 
 const AS_CHECK = "As in [`expect`](#checks).";
-/** The schema's descriptions of these keys repeat that of another key, or a page of the manual. */
-const REFERRALS: Record<string, string> = {
-  order: "[Which row](data.md#which-row-an-iteration-gets) an iteration gets. Default: `sequence`.",
-  lateLimit: "How [late](load.md#late-arrivals) an arrival may start before it is dropped. Default: `1s`.",
-  onMinority: "What an agent does [without a quorum](../guarantees.md#quorum-and-onminority). Default: `stop`.",
-  zones: "Maps each [zone](../zones.md) to its weight. Default: all agents share the load.",
-  warmUp: "The length of the [warm-up](../results.md#warm-up).",
-  trace: "Gives requests a [`traceparent`](../results.md#traces).",
-  proxy: "The URL of a [proxy](../protocols.md#proxies) for all requests.",
-  setup: "Steps that one agent runs [before the load](setup.md).",
-  teardown: "Steps that one agent runs [after the load](setup.md).",
-  vuSetup: "Steps that each VU runs [once, at its start](setup.md).",
+const PROXY_OF_SCHEME = "The URL of the proxy for targets with that scheme.";
+const COMPARISON = "The value is >, ≥, < or ≤ this.";
+/**
+ * An editor shows each description alone, so some repeat another key or a page of the manual. These texts replace them, but
+ * not their defaults. Neighbours with the same type and text share a row.
+ */
+const SHORT_TEXTS: Record<string, string> = {
+  target: "The [origin](targets.md) that gets the load, or a list of them.",
+  onMinority: "What an agent does [without a quorum](../guarantees.md#quorum-and-onminority).",
+  zones: "Maps each [zone](../zones.md) to its weight.",
+  precision: "Iterations start to within about 1 ms, or 0.2 ms with `high`, which costs each agent 0.2 of a core.",
+  scenarios: "Maps a name to a [scenario](#scenarios).",
+  setup: "Steps [before the load](setup.md).",
   renewEvery: "The interval of [renewals](setup.md#renewal), at least `1s`.",
-  renew: "The steps of a [renewal](setup.md#renewal). Default: those of `setup`.",
-  observe: "The target's [own Prometheus endpoint](targets.md#the-targets-metrics).",
-  protos: "The [.proto files](../protocols/grpc.md#types) of the plan's gRPC methods.",
-  localAddresses:
-    "The [source addresses](targets.md#source-addresses) of new connections. Default: the system chooses.",
-  data: "Maps a name to a [data table](data.md).",
+  renew: "The steps of a renewal. Default: those of `setup`.",
+  teardown: "Steps after the load.",
+  defaults: "[Defaults](requests.md#defaults) for the steps.",
+  env: "Defaults for [environment variables](targets.md#environment-variables).",
+  data: "Maps a name to a [data table](#data-tables).",
+  protos: "The [.proto files](../protocols/grpc.md#types) of gRPC methods.",
+  tls: "The [TLS settings](#tls).",
+  proxy: "The URL of a [proxy](../protocols.md#proxies) for all requests.",
   hosts: "[Replaces DNS](../protocols.md#host-names) for some names.",
-  get: "The URL to request with GET, as a template: a path on the first target, or an absolute URL on any target.",
+  warmUp: "The length of the [warm-up](../results.md#warm-up).",
+  observe: "Reads [the target's metrics](targets.md#the-targets-metrics).",
+  trace: "Gives requests a [`traceparent`](../results.md#traces).",
+  files: "The plan's files. The command fills this in.",
+  thresholds: "Maps a metric to its [thresholds](thresholds.md).",
+  $schema: "Where an editor finds the JSON Schema.",
+  "observe.url": "The target's Prometheus endpoint: a URL, or a path without the base path.",
+  "proxies.http": PROXY_OF_SCHEME,
+  "proxies.https": PROXY_OF_SCHEME,
+  "proxies.ws": PROXY_OF_SCHEME,
+  "proxies.wss": PROXY_OF_SCHEME,
+  ca: "The certificates that are trusted instead of the system's.",
+  cert: "The client certificate, which can [vary by row](targets.md#a-client-certificate-for-each-device).",
+  pfx: "The client certificate and key as PKCS#12. A secret holds it in Base64.",
+  passphrase: "The passphrase of `pfx` or `key`.",
+  startAfter: "The scenarios that [must end first](load.md#scenarios-in-sequence).",
+  vuSetup: "Steps that each VU runs [once](setup.md).",
+  flow: "The steps of one iteration.",
+  tags: "[Tags](thresholds.md#tags) for the results. A step's tag wins over its scenario's.",
+  version: "`2` uses prior knowledge without TLS. `auto` lets a TLS target choose, and otherwise uses 1.1.",
+  close: "What happens to a connection after a response. `rst` leaves no port in TIME_WAIT.",
+  client: "undici needs about twice the CPU time of the built-in client.",
+  idleTimeout: "An [idle connection](../protocols.md#idle-connections) is not reused after this time.",
+  localAddresses: "The [source addresses](targets.md#source-addresses) of new connections.",
+  redirects: "The most [redirects](../protocols.md#redirects) that a request follows.",
+  rate: "The iterations that start per `timeUnit`.",
+  lateLimit: "How [late](load.md#late-arrivals) an arrival may start before it is dropped.",
+  preAllocatedVUs: "Has no effect outside a k6 script.",
   "stages[].arrivals": "As `arrivals`, for this stage.",
+  order: "[Which row](data.md#which-row-an-iteration-gets) an iteration gets.",
+  get: "The URL, as a template: a path on the first target, or an absolute URL on any target.",
+  query: "Parameters that are added to the URL. The values are templates.",
+  form: "The fields of a URL-encoded form. The values are templates.",
+  multipart:
+    "The fields of a multipart form. Each is a template, a [part](#parts-of-a-multipart-body), or a list of these.",
+  bodySize: "Sends this many random bytes, such as `5MB`.",
+  sign: "[Signs](requests.md#signatures-and-digest-authentication) the request with `hmac` or `aws`.",
+  capture: "Maps a variable to its [source](#captures) in the response.",
+  failOn: "The failures that [end the iteration](flows.md#failing-an-iteration), or `any`.",
+  think: "A [pause](load.md#pauses-and-pacing). A range is uniformly random.",
+  timeout: "The time limit from the start of the step to the last byte.",
+  status: "The expected status, or a list of them.",
+  gt: COMPARISON,
+  gte: COMPARISON,
+  lt: COMPARISON,
+  lte: COMPARISON,
+  grpc: "`package.Service/Method`, with an origin before it for another target than the first.",
+  ws: "The URL, as a template. A path is on the first WebSocket target, or else on the first HTTP target.",
   "wait.json": AS_CHECK,
   "wait.body": AS_CHECK,
   "until.json": AS_CHECK,
   "until.body": AS_CHECK,
+  ack: "The [acknowledgement](../protocols/brokers.md#acknowledgements) that the step waits for.",
+  qos: "The MQTT quality of service.",
+  level: "With `warn`, a crossed threshold does not fail the run.",
+  window: "Only the results of this [latest period](thresholds.md#aborting-a-run-and-warning-only) can abort the run.",
+  password: "The password, as a template.",
   "will.qos": "As for `publish`.",
-  "proxies.https": "The same for `https://`.",
-  "proxies.ws": "The same for `ws://`.",
-  "proxies.wss": "The same for `wss://`.",
+  "will.retain": "As for `publish`.",
 };
 
+/** These texts are for a key that means something else in another table. `null` keeps the schema's description. */
+type OwnTexts = Record<string, string | null>;
+
+function descriptionOf(key: string, { description }: JsonSchema, own: OwnTexts): string {
+  const short = Object.hasOwn(own, key) ? own[key] : SHORT_TEXTS[key];
+  if (short === undefined || short === null) return description!;
+  const [byDefault = ""] = / Default: .*?\.(?= |$)/.exec(description!) ?? [];
+  return short.includes("Default: ") ? short : short + byDefault;
+}
+
 /** Returns one row per key. */
-function keyRows(map: JsonSchema, keys = Object.keys(map.properties!), prefix = ""): string[][] {
+function keyRows(map: JsonSchema, keys = Object.keys(map.properties!), prefix = "", own: OwnTexts = {}): string[][] {
   return keys.map((key) => {
     const schema = map.properties![key]!;
     const required = map.required?.includes(key) ? "Required. " : "";
-    const description = REFERRALS[prefix + key] ?? schema.description!;
+    const description = descriptionOf(prefix + key, schema, own);
     return [code(prefix + key), ...withoutConventions(typeOf(schema), required + description)];
   });
 }
@@ -150,26 +212,32 @@ function withoutConventions(type: string, description: string): [type: string, d
     .replace(type.includes("string") ? TEMPLATE : "", "")
     .replace(VALUES, "")
     .replace(BYTES, "")
-    .replace(
-      /With the field of a data table, .*/,
-      "It can [vary by row](targets.md#a-client-certificate-for-each-device).",
-    )
-    .replace(/Variable values are JSON-escaped .*/, "Variables are [escaped](variables.md#templates-and-variables).")
+    .replace(/ Variable values are JSON-escaped .*|, in which variable values are JSON-escaped/, "")
+    .replace(/,? or (?:to )?a map of tests(?: for it)?(?=\.)/, "")
+    .replace(/ Blanks are ignored\./, "")
     .replace(/ (?:across|of) the whole swarm|, relative to the plan,?(?=[. ])| Default: `?false`?\.$/g, "")
     .replace(/^If true, (?!.*if false)(.)/, (_, first) => first.toUpperCase());
   return [shown, text];
 }
 
 /** Returns the rows of a map, followed by those of the maps under its `nested` keys. */
-function rowsWith(map: JsonSchema, ...nested: string[]): string[][] {
+function rowsWith(map: JsonSchema, nested: readonly string[], own: OwnTexts = {}): string[][] {
   const inner = nested.flatMap((key) => {
     const shape = shapesOf(map.properties![key] ?? {}).find(({ properties }) => properties !== undefined);
     return shape === undefined ? [] : keyRows(shape, undefined, `${key}.`);
   });
-  return [...keyRows(map), ...inner];
+  return [...keyRows(map, undefined, "", own), ...inner];
 }
 
-const keyTable = (rows: readonly string[][]) => table(["Key", "Type", "Description"], rows);
+function keyTable(rows: readonly string[][]): string {
+  const merged: string[][] = [];
+  for (const [key, type, description] of rows) {
+    const last = merged.at(-1);
+    if (last !== undefined && last[1] === type && last[2] === description) last[0] += `, ${key}`;
+    else merged.push([key!, type!, description!]);
+  }
+  return table(["Key", "Type", "Description"], merged);
+}
 
 /** Returns a function that writes a sequence of tables, and only names a key whose row is in an earlier one. */
 function tablesWithoutRepeats(): (rows: readonly string[][]) => string {
@@ -187,10 +255,28 @@ const keysExcept = (map: JsonSchema, except: readonly string[]) =>
 
 const BROKERS = ["MQTT", "NATS", "AMQP", "Kafka", "Redis"];
 
+/** Lists a setting that several brokers share only once. */
+function connectionTable(scenario: JsonSchema): string {
+  const settings = BROKERS.flatMap((broker) =>
+    rowsWith(shapesOf(scenario.properties![broker.toLowerCase()]!)[0]!, ["will"], { version: null }).map((row) => ({
+      broker,
+      row,
+    })),
+  );
+  const rows = [...Map.groupBy(settings, ({ row }) => row.join()).values()].map((same) => [
+    same.length === BROKERS.length ? "all" : same.map(({ broker }) => broker).join(", "),
+    ...same[0]!.row,
+  ]);
+  return table(
+    ["Broker", "Key", "Type", "Description"],
+    rows.toSorted((a, b) => +(b[0] === "all") - +(a[0] === "all")),
+  );
+}
+
 function scenarioSections(executors: readonly JsonSchema[]): Record<string, string> {
   const first = executors[0]!;
   const common = Object.keys(first.properties!).filter((key) => executors.every((each) => key in each.properties!));
-  const [executorTable, loginTable] = [tablesWithoutRepeats(), tablesWithoutRepeats()];
+  const executorTable = tablesWithoutRepeats();
   const brokers = BROKERS.map((name) => name.toLowerCase());
   const sections = executors.map((executor) => {
     const stage = executor.properties!["stages"]?.items;
@@ -206,14 +292,11 @@ function scenarioSections(executors: readonly JsonSchema[]): Record<string, stri
         first,
         common.filter((key) => key !== "executor" && !brokers.includes(key)),
       ),
-      [brokers.map(code).join(", "), "map", "The [connection](#mqtt-settings) of each VU."],
+      [brokers.map(code).join(", "), "map", "The [connection](#broker-connections) of each VU."],
     ]),
     executors: sections.join("\n\n"),
     http: keyTable(keyRows(first.properties!["http"]!)),
-    connections: BROKERS.map((name) => {
-      const settings = shapesOf(first.properties![name.toLowerCase()]!)[0]!;
-      return `## ${name} settings\n\n${loginTable(rowsWith(settings, "will"))}`;
-    }).join("\n\n"),
+    connections: connectionTable(first),
   };
 }
 
@@ -227,6 +310,17 @@ const STEP_TITLES = {
   redis: "Redis commands",
 };
 
+const STEP_TEXTS: OwnTexts = { defaults: null, close: null };
+const TEXTS_OF_STEP: Record<string, OwnTexts> = {
+  grpc: {
+    message: "The request message in ProtoJSON. Its strings are templates.",
+    compression: "Compresses the request messages.",
+  },
+  sse: { expect: "Checks on the event's data." },
+  send: { expect: "Checks on the [reply](../protocols.md#tcp-tls-and-udp)." },
+  redis: { expect: "Checks on the [reply](../protocols/brokers.md#redis)." },
+};
+
 /** The names of all steps mean the same, and differ only in their defaults. */
 function withShortName([key, type, description]: string[]): string[] {
   return [key!, type!, key === code("name") ? description!.replace(/^.* (?=Default: )/, "") : description!];
@@ -235,24 +329,31 @@ function withShortName([key, type, description]: string[]): string[] {
 function stepSections(step: JsonSchema): Record<string, string> {
   const request = shapeWithKey(step, "get");
   const { expect, capture } = request.properties!;
-  const otherMethods = METHODS.filter((method) => method !== "get");
+  const methodTexts = Object.fromEntries(METHODS.map((method) => [method, SHORT_TEXTS["get"]!]));
   const [stepTable, valueTable] = [tablesWithoutRepeats(), tablesWithoutRepeats()];
-  const stepRows = (key: string) => rowsWith(shapeWithKey(step, key), "stream", "wait", "until").map(withShortName);
+  const stepRows = (key: string) =>
+    rowsWith(shapeWithKey(step, key), ["stream", "wait", "until"], { ...STEP_TEXTS, ...TEXTS_OF_STEP[key] }).map(
+      withShortName,
+    );
   return {
-    request: stepTable(keyRows(request, keysExcept(request, otherMethods))),
+    request: stepTable(keyRows(request, undefined, "", { ...methodTexts, ...STEP_TEXTS })),
     steps: Object.entries(STEP_TITLES)
       .map(([key, title]) => `## ${title}\n\n${stepTable(stepRows(key))}`)
       .join("\n\n"),
-    pause: keyTable(stepRows("think")),
     choose: keyTable([
-      ...keyRows(shapeWithKey(step, "choose")),
+      ...keyRows({ ...shapeWithKey(step, "think"), required: [] }),
+      ...keyRows({ ...shapeWithKey(step, "choose"), required: [] }),
       ...keyRows(shapeWithKey(step, "choose").properties!["choose"]!.items!, undefined, "choose[]."),
     ]),
     loop: keyTable(keyRows(shapeWithKey(step, "loop").properties!["loop"]!)),
     part: keyTable(keyRows(shapeWithKey(request.properties!["multipart"]!.additionalProperties!, "file"))),
     tests: valueTable(keyRows(shapeWithKey(expect!.properties!["body"]!, "eq"))),
-    expect: keyTable(keyRows(expect!)),
-    capture: valueTable(keyRows(capture!.additionalProperties!)),
+    expect: keyTable(
+      keyRows(expect!, undefined, "", { bodySize: null, json: "Maps a JSON path to its expected value." }),
+    ),
+    capture: valueTable(
+      keyRows(capture!.additionalProperties!, undefined, "", { json: "A JSON path, such as `$.items[0].id`." }),
+    ),
   };
 }
 
@@ -263,7 +364,7 @@ function allSections(): Record<string, string> {
     .filter(({ properties }) => properties!["rowCount"] === undefined)
     .flatMap((shape) => keyRows({ ...shape, required: [] }));
   return {
-    plan: keyTable(rowsWith(ROOT, "start", "observe", "trace", "proxies")),
+    plan: keyTable(rowsWith(ROOT, ["start", "observe", "trace", "proxies"])),
     ...scenarioSections(executors),
     ...stepSections(executors[0]!.properties!["flow"]!.items!),
     variables: table(
@@ -277,7 +378,7 @@ function allSections(): Record<string, string> {
       ["Function", "Value"],
       Object.values(FUNCTIONS).map(({ usage, description }) => [code(usage), description]),
     ),
-    tls: keyTable(keyRows(ROOT.properties!["tls"]!)),
+    tls: keyTable(keyRows(ROOT.properties!["tls"]!, undefined, "", { key: "The private key of `cert`." })),
     data: keyTable(dataRows.filter(([key], i) => dataRows.findLastIndex(([other]) => other === key) === i)),
     threshold: keyTable(keyRows(shapeWithKey(thresholds!.additionalProperties!.items!, "threshold"))),
     metrics: table(
