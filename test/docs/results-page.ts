@@ -17,15 +17,11 @@ const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typ
 /** A type that has all members of one of these is written as that type and its further members. */
 const BASES = [PARTS.STEP, PARTS.PART, PARTS.REGRESSION, PARTS.ADDED_DELAY, PARTS.EXAMPLE];
 
-/** The command and the console make their verdicts and reports from these. A user needs only their types. */
-const FOR_REPORTS = new Set(
-  `script hasCode endsWithinSeconds members rateCeiling unsetVariables unsetLibraryVariables unsentVariables
-  mayLackVariables missedFiles missedImports tablesAtSeconds wholeRun throwingFlows artillery artilleryAfterWarmUp
-  vuGroups unjudged seriesOmitted recent recentOmitted`.split(/\s+/),
+/** A program that reads a summary could misread these. The others get only their types, and the schema explains them. */
+const EXPLAINED = new Set(
+  `verdict owner unreported changes partial requests distribution responseTimes warmUp metrics steps failures timeline
+  delivery`.split(/\s+/),
 );
-
-/** Other pages of the manual explain these under their names. */
-const EXPLAINED_ELSEWHERE = new Set(["countedSeconds", "endpoints", "addresses", "slowAgents", "seriesCursor"]);
 
 const keyOf = (name, schema) => (schema.type === "exact_optional" ? `${name}?` : name);
 const typeOf = (schema) => NAMES.get(schema) ?? shapeOf(schema);
@@ -59,13 +55,11 @@ function shapeOf(schema): string {
 }
 
 /** The question mark after a name already says that the field may be absent. */
-function textOf(comment = ""): string {
+function textOf(comment: string): string {
   const text = comment.replace(/\s+(\* )?/g, " ").trim();
   return text
-    .replace(/ (?:Absent (?:before|in summaries|if there were none, and)|Only summaries of) .*$/, "")
-    .replace(/ (?:(?:It|The field|Each) is absent|Absent) if [^.]*\.$/, "")
-    .replace(/^(?:This is present|Present|Set) (if|while) /, (_, word) => `${word[0].toUpperCase()}${word.slice(1)} `)
-    .replace(/^This (?:is )?(.)/, (_, first) => first.toUpperCase());
+    .replace(/ (?:Absent|Only summaries of|(?:It|The field) is absent) .*$/, "")
+    .replace(/^(?:This is present|Set) if /, "If ");
 }
 
 export function render(): string {
@@ -73,7 +67,7 @@ export function render(): string {
   const comments = new Map(source.matchAll(COMMENTED_FIELD).map(([, comment, name]) => [name, comment]));
   const fields = Object.entries(SUMMARY.entries).map(([name, schema]) => [
     code(keyOf(name, schema)),
-    `${code(typeOf(schema))} ${FOR_REPORTS.has(name) || EXPLAINED_ELSEWHERE.has(name) ? "" : textOf(comments.get(name))}`.trim(),
+    `${code(typeOf(schema))} ${EXPLAINED.has(name) ? textOf(comments.get(name)) : ""}`.trim(),
   ]);
   // Fields that have the same type and no comment share a row.
   const rows = [...Map.groupBy(fields, ([, content]) => content)].map(([content, all]) => [

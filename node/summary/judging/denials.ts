@@ -117,7 +117,7 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
   {
     ...ownError("stopped at a ceiling", EXIT.abortedByThreshold),
     claim: "load",
-    when: "A [ceiling](../deploy.md#ceilings) stopped the run.",
+    when: "A [ceiling](../team.md#ceilings) stopped the run.",
     find: (one) => (wasStoppedAtCeiling(one) ? [one.abort!.reason] : []),
   },
   {
@@ -220,7 +220,7 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
   },
   {
     topic: "held back",
-    when: "[Ceilings](../deploy.md#ceilings) held back over 1 % of the load.",
+    when: "[Ceilings](../team.md#ceilings) held back over 1 % of the load.",
     ...decides("load", EXIT.rateNotMet, "held back by a ceiling"),
     find: onlyIf(({ state }) => state === "finished", muchHeldBack),
     about: ["load"],

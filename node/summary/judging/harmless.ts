@@ -16,9 +16,9 @@ import { type HarmlessRule, type OfSummary, onlyIf } from "./rule.ts";
 import { defaultHints, ownDelay } from "./thresholds.ts";
 import * as warnings from "./warnings.ts";
 
-const BY_THRESHOLDS = "The thresholds judge the failures.";
+const BY_THRESHOLDS = "The thresholds judge those requests and checks.";
 const BY_MISSING_LOAD = "The rule on missing load judges what that has cost.";
-const ONLY_UPWARDS = "A time can only be too long for it.";
+const ONLY_UPWARDS = "That can only make a time too long.";
 const NOT_PASSED = "Such a run has not passed.";
 
 const CAUSES: readonly HarmlessRule[] = [
@@ -167,11 +167,7 @@ const OF_THE_TEST: readonly HarmlessRule[] = [
   ),
   ...(["teardown", "setup"] as const).map((phase) =>
     warns(
-      [
-        `${phase} repeated`,
-        `The ${phase} [began more than once](../guarantees.md#files-setup-and-teardown).`,
-        "Its last attempt is judged.",
-      ],
+      [`${phase} repeated`, `The ${phase} began more than once.`, "The last attempt is judged."],
       (one) => warnings.repeatedPhase(one, phase),
       `the ${phase} was repeated`,
     ),
@@ -210,7 +206,7 @@ const OF_THE_TEST: readonly HarmlessRule[] = [
     "iteration numbers were skipped",
   ),
   warns(
-    ["held back", "Ceilings held back up to 1 % of the load.", "So much may be missing for any reason."],
+    ["held back", "Ceilings held back up to 1 % of the load.", "That much is always tolerated."],
     littleHeldBack,
     "",
   ),
@@ -223,12 +219,12 @@ const OF_THE_SWARM: readonly HarmlessRule[] = [
     ({ unready }) => `the run left out ${listedAgentsText(unready!)}`,
   ),
   warns(
-    ["results missing", "Lost agents had results that they never reported.", "That load counts as missing."],
+    ["results missing", "Lost agents had results that they never reported.", BY_MISSING_LOAD],
     warnings.unreportedResults,
     ({ unreported }) => `the last results of ${counted(unreported!.length, "agent")} are missing`,
   ),
   warns(
-    ["short of CPU", "Agents were [short of CPU](../guarantees.md#short-of-cpu).", BY_MISSING_LOAD],
+    ["short of CPU", "Agents were short of CPU.", BY_MISSING_LOAD],
     warnings.shortOfCpu,
     ({ agents }) => `${counted(agents.shortOfCpu!.length, "agent")} ran short of CPU`,
   ),
@@ -252,7 +248,7 @@ const OF_THE_RESULTS: readonly HarmlessRule[] = [
       observed!.failed > 0 ? "scrapes of the target's metrics failed" : "some of the target's metrics are missing",
   ),
   warns(
-    ["tokens missing", "Not all tokens were counted.", "The streams and their times are."],
+    ["tokens missing", "Not all tokens were counted.", "The streams are still counted and timed."],
     warnings.streamsWithoutUsage,
     "not all LLM tokens were counted",
   ),
@@ -277,16 +273,12 @@ const OF_THE_RESULTS: readonly HarmlessRule[] = [
     "the generator was paused and sent in bursts",
   ),
   warns(
-    [
-      "uneven instance",
-      "An instance of the target [stands out](failures.md#who-stands-out).",
-      "The thresholds cover all.",
-    ],
+    ["uneven instance", "An instance of the target stands out.", BY_THRESHOLDS],
     (one) => outlierTexts(instanceRows(one), () => "check that instance of the target"),
     "an instance of the target is slow or failing",
   ),
   warns(
-    ["uneven agent", "An agent stands out.", "The thresholds cover all."],
+    ["uneven agent", "An agent stands out.", BY_THRESHOLDS],
     (one) => outlierTexts(agentRows(one), (row) => agentAdvice(row, one)),
     "one agent's results differ from the others'",
   ),
