@@ -173,6 +173,8 @@ const CASES = [
   ["a query that lacks readings only warns", ofQuery({ missing: 11, due: 100 }, { level: "warn" }), null],
   ["a count held at 0", { thresholds: [held("http_reqs{status:500}", "count<1", { noData: true })] }, null],
   ["a browser was short of CPU in over a tenth", starved(11), "browser short of CPU", "thresholds", 111],
+  ["its steps timed out", { ...starved(11), ...ended({ exception: 11 }) }, "browser short of CPU", "thresholds", 111],
+  ["more iterations threw", { ...starved(11), ...ended({ exception: 12 }) }, "iterations failed", "target", 99],
   ["a browser was short of CPU in a tenth", starved(10), null],
   ["a browser had enough CPU", { browser: { iterations: 100, periodSeconds: 1, pages: [] } }, null],
   ["a threshold without data only warns", { thresholds: [empty("m", "max<1", { level: "warn" })] }, null],

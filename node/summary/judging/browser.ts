@@ -20,8 +20,11 @@ export function starvedBrowsers({ browser }: Summary): Reason[] {
   );
 }
 
-/** Returns true if thresholds were crossed, but only such as a slow browser can cross by itself. */
-export function hasCrossedOnlyBrowserTimes({ thresholds }: Summary): boolean {
+/** Returns true if the run has failed only as a slow browser can by itself: by its times, or by steps that time out. */
+export function hasFailedOnlyInBrowser({ thresholds, failedIterations, browser }: Summary): boolean {
   const crossed = thresholds.filter(isFailing);
-  return crossed.length > 0 && crossed.every(({ metric }) => /^browser_(?:web_vital_|http_req_duration)/.test(metric));
+  if (crossed.length > 0)
+    return crossed.every(({ metric }) => /^browser_(?:web_vital_|http_req_duration)/.test(metric));
+  const thrown = failedIterations?.exception ?? 0;
+  return thrown > 0 && thrown <= (browser?.shortOfCpu?.iterations ?? 0);
 }

@@ -6,7 +6,7 @@ import { onOneLine, withoutPrefix } from "../failures.ts";
 import { duration } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { hasOnlyWarmedUp } from "../warm-up.ts";
-import { hasCrossedOnlyBrowserTimes, starvedBrowsers } from "./browser.ts";
+import { hasFailedOnlyInBrowser, starvedBrowsers } from "./browser.ts";
 import { baselineReasons } from "./causes.ts";
 import { differencesOf } from "./differences.ts";
 import { muchHeldBack } from "./held-back.ts";
@@ -61,13 +61,13 @@ const wasStoppedAtCeiling = ({ abort, durationSeconds }: Summary): boolean =>
 
 const isAbortedByThreshold = ({ state, abort }: Summary): boolean => state === "aborted" && abort === undefined;
 
-/** A starved browser is no excuse for a failure, but the target cannot be blamed for that browser's times. */
-const starvedBrowser = (hasCrossed: boolean, when: string): DenyingRule => ({
+/** A starved browser is no excuse for a failure, but the target cannot be blamed for its times and timeouts. */
+const starvedBrowser = (hasFailed: boolean, when: string): DenyingRule => ({
   topic: "browser short of CPU",
   when,
   ...decides("thresholds", EXIT.rateNotMet, "browser short of CPU"),
   strict: true,
-  find: onlyIf((one) => one.state === "finished" && hasCrossedOnlyBrowserTimes(one) === hasCrossed, starvedBrowsers),
+  find: onlyIf((one) => one.state === "finished" && hasFailedOnlyInBrowser(one) === hasFailed, starvedBrowsers),
   about: [],
   warning: true,
 });
@@ -204,7 +204,10 @@ const OF_EVERY_COMMAND: readonly DenyingRule[] = [
     ),
     explains: EVERYTHING,
   },
-  starvedBrowser(true, "Only thresholds on a browser's times were crossed, and it was short of CPU."),
+  starvedBrowser(
+    true,
+    "A browser was short of CPU, and only its times crossed thresholds, or no more iterations threw than were short of CPU.",
+  ),
   {
     topic: "threshold",
     when: "A threshold was crossed.",
