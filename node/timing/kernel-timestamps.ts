@@ -5,7 +5,8 @@
 // consuming or copying the bytes. But the time is gone once Node has read them, and Node calls no JavaScript before it
 // reads. So the sockets are also put into an epoll instance of our own, which Node's event loop watches like a pipe. The
 // kernel wakes the newest watcher of a socket first, so our instance becomes ready before the socket does, and Node calls
-// `onReady` before it reads that socket.
+// `onReady` before it reads that socket. The exception is a socket that was ready first, as it is when it has connected. It
+// stays ahead until a poll finds it empty, so what arrives before that poll may be read without its timestamp.
 //
 // A script shares this thread's built-in objects, and `memory` holds pointers that the kernel writes through. It is
 // therefore only indexed, because a method call would hand it to a script that has replaced the method.
@@ -275,6 +276,8 @@ class Timestamps implements KernelTimestamps {
     const memory = this.#memory;
     const { fd, arrivedMs } = peek;
     peek.arrivedMs = Number.NaN;
+    // The thread may be paused after the kernel has answered, which must not make the timestamp seem too old.
+    const ageMs = monotonicMs() - arrivedMs;
     if (Number.isNaN(arrivedMs) || !this.#readInfo(fd)) return;
     this.areKept = true;
     peek.totalBytes = memory[BYTES_RECEIVED]!;
@@ -282,7 +285,7 @@ class Timestamps implements KernelTimestamps {
     const nowMs = monotonicMs();
     if (this.#outOfOrder[fd] !== memory[RCV_OOOPACK]) this.#reorderedUntilMs[fd] = nowMs;
     this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;
-    const isPlausible = arrivedMs <= nowMs && nowMs - arrivedMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS;
+    const isPlausible = arrivedMs <= nowMs && ageMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS;
     const wasInOrder = arrivedMs > this.#reorderedUntilMs[fd]!;
     if (isPlausible && wasInOrder && arrivedMs > this.#clockSetMs) peek.arrivedMs = arrivedMs;
   }

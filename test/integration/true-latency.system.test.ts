@@ -19,7 +19,7 @@ import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx, timer } from "../support/jmx.ts";
 import { itNightly } from "../support/nightly.ts";
-import { signalFamily } from "../support/process-family.ts";
+import { isFamilyAsleep, signalFamily } from "../support/process-family.ts";
 import { MAIN } from "../support/program.ts";
 import { LOCUST_2 } from "../support/python.ts";
 
@@ -33,7 +33,7 @@ const LONG_TIMEOUT_MS = 3000;
  * the time since that earlier answer, which includes any time for which the target was kept from reading or writing.
  */
 async function startTarget(t) {
-  const target = { took: {}, atMost: {}, signal: (_name) => {} };
+  const target = { took: {}, atMost: {}, signal: (_name) => {}, isAsleep: () => true };
   let openedMs = 0;
   const hold = async (name, respond) => {
     if (!name.includes("held")) {
@@ -41,7 +41,9 @@ async function startTarget(t) {
       return respond();
     }
     const beganMs = performance.now();
-    await sleep(5);
+    // A thread that is paused before it has begun to wait may read the response without its timestamp, as the manual says.
+    do await sleep(5);
+    while (!target.isAsleep());
     target.signal("SIGSTOP");
     await sleep(name.includes("late") ? 300 : HOLD_MS);
     target.took[name] = performance.now() - beganMs;
@@ -91,6 +93,7 @@ async function run(target, files, { env = {}, flags = [] } = {}) {
     env: { ...process.env, ...PRIVATE_FOLDERS, ...env },
   });
   target.signal = (name) => child.exitCode === null && signalFamily(child.pid, name);
+  target.isAsleep = () => isFamilyAsleep(child.pid);
   const [json, log, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   assert.ok(json !== "", log);
   return { summary: JSON.parse(json), log, code };

@@ -26,6 +26,10 @@ export function signalFamily(pid: number, signal: NodeJS.Signals): void {
   }
 }
 
+export function isFamilyAsleep(pid: number): boolean {
+  return family(pid).every((each) => ofThreads(each, "stat").every(([, stat]) => !/\) [RD] /.test(stat)));
+}
+
 /** Returns true if no thread runs or sleeps any more. One that waits for a stopped child to start has the state D. */
 export function isFamilyStopped(pid: number): boolean {
   return family(pid).every((each) => ofThreads(each, "stat").every(([, stat]) => !/\) [RS] /.test(stat)));
