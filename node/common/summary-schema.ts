@@ -627,6 +627,7 @@ export const SUMMARY = v.object({
     planned: v.number(),
     reported: v.number(),
     lost: v.number(),
+    /** The fraction of the agents that have reported. */
     coverage: v.number(),
     shortOfCpu: optional(v.array(v.string())),
     withoutTokens: optional(amount),
@@ -792,7 +793,9 @@ export const SUMMARY = v.object({
        * run is running, and if there are none.
        */
       unusedNumbers: optional(amount),
+      /** Goes from 0 to 1 as the scenario runs. */
       progress: v.number(),
+      /** The planned rate at this moment. */
       target: v.number(),
       iterations: ITERATION_COUNTS,
       iteration_duration: TREND,

@@ -33,12 +33,14 @@ the smaller count of an agent that restarts under the same name.
 
 ## Remote write
 
-- Pushed series also have the labels ${COMMON_LABEL_LIST}. \`instance\` is the agent's \`--name\`, which must be unique.
+- Pushed series also have the labels ${COMMON_LABEL_LIST}. \`job\` is \`loadswarm\`.
+  \`instance\` is the agent's \`--name\`, which must be unique.
 - Native histograms have at most 160 buckets. Classic ones are kept per scenario, and not per request.
+  An agent switches to them if the receiver reports that native ones are disabled.
 - Every agent also serves \`/metrics\`, with classic histograms. If one Prometheus gets both, sums count everything twice.
   The dashboards expect the push.
-- If the receiver is slow or responds with 429, an agent pushes less often, and totals stay exact. During an outage, it queues its
-  pushes for 12 minutes.
+- If the receiver is slow or responds with 429, an agent pushes less often or in less detail, and totals stay exact. During an outage, it
+  queues its pushes for 12 minutes.
 - A push follows the redirects 307 and 308, but another host gets no credentials and no custom headers.
 - Exemplars have the \`trace_id\` of the slowest [sampled requests](results.md#traces). Prometheus needs \`--enable-feature=exemplar-storage\`.
 - Remote write and OTLP obey \`HTTPS_PROXY\`, \`HTTP_PROXY\` and \`NO_PROXY\`, except for link-local addresses and plain HTTP to loopback.
@@ -48,10 +50,13 @@ the smaller count of an agent that restarts under the same name.
 \`--remote-write-auth\` authorizes pushes with the pod's own identity.
 
 **\`sigv4\`** tries \`AWS_ACCESS_KEY_ID\`, the service account's \`eks.amazonaws.com/role-arn\`, the AWS profile, and EKS Pod Identity, in this
-order. The last needs the component \`eks-pod-identity\`. MFA and the instance role do not work. The role needs \`aps:RemoteWrite\`,
+order. The last needs the component \`eks-pod-identity\`. A profile may use SSO, \`credential_process\`, or \`role_arn\` with an
+\`external_id\`, but neither MFA nor the instance role. The region comes from the URL, \`AWS_REGION\` or the profile.
+\`AWS_ENDPOINT_URL_STS\` names another token service. The role needs \`aps:RemoteWrite\`,
 and for queries \`aps:QueryMetrics\`.
 
-**\`azure\`** uses the pod's workload identity, in Azure's public cloud only. Without one, it asks the metadata service for the managed identity
+**\`azure\`** uses the pod's workload identity, in Azure's public cloud only. That needs the pod label \`azure.workload.identity/use: "true"\`
+and the service account annotation \`azure.workload.identity/client-id\`. Without that identity, it asks the metadata service for the managed identity
 in \`AZURE_CLIENT_ID\`, which the NetworkPolicy of \`k8s/\` blocks. The identity needs the role Monitoring Metrics Publisher, and for
 queries Monitoring Data Reader.
 
@@ -60,6 +65,8 @@ queries Monitoring Data Reader.
 \`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. The \`OTEL_EXPORTER_OTLP_\` variables for the endpoint, headers, timeout,
 compression and certificates work. So do \`OTEL_SERVICE_NAME\` and \`OTEL_RESOURCE_ATTRIBUTES\`, except that \`service.instance.id\` is
 always the agent's name. Prometheus 3 accepts the export at \`/api/v1/otlp/v1/metrics\`.
+
+\`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\` makes an agent ignore the variables for the endpoint.
 
 Counts are cumulative. With \`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\`, an export that gets no answer is not sent
 again, because it may have been stored.
@@ -74,9 +81,10 @@ A tag \`area\` becomes the label \`tag_area\` on \`loadswarm_requests_total\`, \
 | counter \`orders\` | \`loadswarm_counter_orders_total\`, which never falls |
 | gauge \`depth\` | \`loadswarm_gauge_depth\` |
 | rate \`hits\` | \`loadswarm_rate_hits_total\`, whose label \`result\` is \`pass\` or \`fail\` |
-| trend \`profit\` | the histogram \`loadswarm_trend_profit\`, whose classic buckets reach 100,000 |
+| trend \`profit\` | the histogram \`loadswarm_trend_profit\`, whose classic buckets end at 0, 1, 5, 10, 50, 100, 500, 1,000, 2,500, 5,000, 10,000, 30,000, 60,000 and 100,000 |
 
-In a name, anything but ASCII letters, digits and \`_\` becomes \`_\`, and a hash is then appended.
+All have the labels \`run_id\` and \`scenario\`. In the name of a metric or a tag, anything but ASCII letters, digits and \`_\` becomes \`_\`.
+Such a name then ends in eight hexadecimal digits of its SHA-256, so that no two collide.
 
 ## Series and cost
 

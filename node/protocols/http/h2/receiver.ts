@@ -122,6 +122,7 @@ export class Receiver implements FrameSink {
         if ((flags & ACK) === 0) this.#events.onPing(bytes, from);
         break;
       case PRIORITY:
+        // Priorities are ignored, so the frame is only validated.
         if (to - from !== 5) return this.onConnectionError(FRAME_SIZE_ERROR);
         if (stream === 0) return this.onConnectionError(PROTOCOL_ERROR);
         break;
