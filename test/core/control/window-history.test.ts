@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { merge } from "../../../node/core/aggregation/merge-reports.ts";
+import { tagOf } from "../../../node/core/aggregation/series-table.ts";
 import { crossingOf } from "../../../node/core/aggregation/window.ts";
 import { WindowHistory } from "../../../node/core/control/window-history.ts";
 import { LONG_AGO } from "../../../node/core/limits.ts";
@@ -79,3 +80,37 @@ for (const [name, limit, options, expected] of [
   it(`${name}: ${expected === null ? "no abort" : `an abort at ${expected} s`}`, () => {
     assert.equal(abortsAtS(limit, options), expected);
   });
+
+/** Returns an agent's series for a window of 4 s. It has reported 20 requests for each second at each time of `reportsMs`. */
+function partsAt(nowMs, expression, reportsMs, { changedAtMs = LONG_AGO, absentUntilMs = LONG_AGO } = {}) {
+  const tested = plan(20, 60, { thresholds: [threshold(expression, "http_reqs", { windowMs: 4000 })] });
+  const history = new WindowHistory(tested, 0);
+  for (const atMs of reportsMs) {
+    const report = snapshot("a", atMs, { totals: totals({ series: [requests("a", true, atMs / 50)] }) });
+    history.add(report, absentUntilMs, atMs);
+  }
+  return history.series(changedAtMs, nowMs);
+}
+
+// The last two columns have the requests in the window, and whether some of its load may be missing.
+for (const [name, nowMs, expression, reportsMs, changedAtMs, count, isPartial] of [
+  ["a window begins at the report of its length ago", 9000, "count>1", [4000, 5000, 6000, 9000], 0, 80, false],
+  ["a report that is half a second late begins it too", 9000, "count>1", [4000, 5500, 9000], 0, 70, false],
+  ["a later report does not begin it", 9000, "count>1", [4000, 5550, 9000], 0, 100, false],
+  ["a rate is scaled to the window's length", 9000, "rate>1", [4000, 9000], 0, 80, false],
+  ["a window that is not yet full is partial, and not scaled", 2000, "rate>1", [2000], LONG_AGO, 40, true],
+  ["a new division of the load within it makes it partial", 9000, "count>1", [5000, 9000], 5001, 80, true],
+  ["a new division at its start does not", 9000, "count>1", [5000, 9000], 5000, 80, false],
+  ["a report may be 2 s old", 11_000, "count>1", [5000, 5550, 9000], 0, 80, false],
+  ["the results of an engine that has finished leave the window", 15_000, "count>1", [5000, 9000], 0, 0, false],
+])
+  it(name, () => {
+    const [part, ...marks] = partsAt(nowMs, expression, reportsMs, { changedAtMs });
+    const expectedMarks = isPartial ? ["loadswarm.window_partial"] : [];
+    assert.deepEqual([part.value.sum, marks.map(({ metric }) => metric)], [count, expectedMarks]);
+  });
+
+it("an agent counts as returned until the timeouts of its absence have left the window", () => {
+  const returnedAt = (nowMs) => tagOf(partsAt(nowMs, "count>1", [2000], { absentUntilMs: 1000 })[0], "returned");
+  assert.deepEqual([64_999, 65_000].map(returnedAt), ["true", "false"]);
+});
