@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { abortForVus } from "../../../node/core/control/ceilings.ts";
-import { plan } from "../support.ts";
+import { abortForVus, Ceilings, mayLackVus } from "../../../node/core/control/ceilings.ts";
+import { plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
 function join(swarm, id, limits) {
@@ -98,4 +98,68 @@ for (const [dropped, plannedSeconds, isAborted] of [
       plannedSeconds,
     };
     assert.equal(abortForVus(summary, 0) !== null, isAborted);
+  });
+
+const ceilingsOf = (limits, agent) => Object.entries(limits).map(([kind, limit]) => ({ kind, limit, agent }));
+
+for (const [name, kind, reported, iterations, reason] of [
+  [
+    "a single agent",
+    "vus",
+    1,
+    1,
+    "the run needed more VUs than --allow-vus 10 on the agent a, which dropped 1 iteration",
+  ],
+  [
+    "several agents",
+    "vus",
+    2,
+    2,
+    "an agent needed more VUs than its part of --allow-vus 10 on the agent a, which dropped 2 iterations",
+  ],
+  ["another ceiling", "duration", 1, 2, undefined],
+])
+  it(`the abort for dropped arrivals with ${name}`, () => {
+    const heldBack = [{ kind, limit: 10, agent: "a", iterations }];
+    const summary = { heldBack, agents: { reported }, iterations: { scheduled: 10 }, durationSeconds: 1 };
+    assert.equal(abortForVus(summary, 0)?.abort.reason, reason);
+  });
+
+/** Returns a run of 100 iterations a second for a minute, which starts at 1,000 and has these ceilings of the agent "b". */
+function runUnder(limits, more, control) {
+  const run = runOf(plan(100, 60, more), 1000);
+  return { ...run, control: { ...run.control, ceilings: limits && ceilingsOf(limits, "b"), ...control } };
+}
+
+it("only a ceiling on the VUs can drop arrivals, and only if the run has some", () => {
+  const looping = { scenarios: [{ executor: { kind: "constant-vus" } }] };
+  const runs = [runUnder({ vus: 5 }), runUnder({ rate: 500 }), runUnder(undefined), runUnder({ vus: 5 }, looping)];
+  assert.deepEqual(runs.map(mayLackVus), [true, false, false, false]);
+});
+
+for (const [name, own, expected] of [
+  ["a lower ceiling replaces that of the run", { rate: 199 }, ["rate 199 a"]],
+  ["a ceiling of another kind is added", { vus: 500 }, ["rate 200 b,vus 500 a"]],
+  ["an equal ceiling changes nothing", { rate: 200 }, []],
+])
+  it(name, () => {
+    const changes = new Ceilings(ceilingsOf(own, "a"), { active: () => [runUnder({ rate: 200 })] }).changes(1000);
+    const textOf = ({ control }) => control.ceilings.map((one) => Object.values(one).join(" ")).join();
+    assert.deepEqual(changes.map(textOf), expected);
+  });
+
+// The run may end early, so the ceiling does not refuse it at its start.
+for (const [name, duration, nowMs, control, stopsAtMs, nextMs] of [
+  ["a run goes on until its ceiling on the duration", 30_000, 30_999, {}, [], 31_000],
+  ["a run is aborted at that ceiling", 30_000, 31_000, {}, [31_000], 31_000],
+  ["an agent that notices late writes the same time", 30_000, 35_000, {}, [31_000], 31_000],
+  ["a run that ends exactly then is not aborted", 60_000, 61_000, {}, [], Infinity],
+  ["a run that has been told to stop is not aborted", 30_000, 31_000, { stopAtMs: 32_000 }, [], 31_000],
+  ["the time before the start does not count", 30_000, 31_000, { startAtMs: null }, [], Infinity],
+])
+  it(name, () => {
+    const run = runUnder({ duration }, { mayEndEarly: true }, control);
+    const ceilings = new Ceilings([], { active: () => [run] });
+    const stops = ceilings.changes(nowMs).map((one) => one.control.stopAtMs);
+    assert.deepEqual([stops, ceilings.nextMs(nowMs)], [stopsAtMs, nextMs]);
   });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
-import { rateAllowance, vuAllowance } from "../../../node/plan/schedule/allowance.ts";
+import { allowedUntilMs, catchUpSpeed, rateAllowance, vuAllowance } from "../../../node/plan/schedule/allowance.ts";
 import { cut } from "../../../node/plan/schedule/stripe.ts";
 import "../../../node/tools/table.ts";
 
@@ -35,6 +35,22 @@ for (const [name, scenarios, expected, factors] of [
   ],
   ["a ramp leaves room for the next second's VUs", [ramp], [30, 30]],
   ["arrivals may leave nothing", [vus(3), rate(66)], [0]],
+  [
+    "a falling ramp leaves room for the last second's VUs",
+    [{ ...ramp, startVUs: 20, stages: [{ duration: "20s", target: 0 }] }],
+    [30, 30],
+  ],
+  ["VUs with fixed iterations have their parts too", [fixed(3)], [44, 22]],
+  ["VUs that begin in a second have room", [vus(3), vus(8, { startTime: "11s" })], [12, 6]],
+  [
+    "VUs that come and go within the next second have room",
+    [vus(3), vus(8, { startTime: "10.2s", duration: "0.5s" })],
+    [12, 6],
+  ],
+  ["VUs that come and go later have none", [vus(3), vus(8, { startTime: "11.2s", duration: "0.5s" })], [44, 22]],
+  ["VUs that ended a second ago have none", [vus(3), vus(8, { duration: "9s" })], [44, 22]],
+  ["arrivals count from the start of their scenario", [vus(3), rate(6, { startTime: "10s", duration: "2s" })], [60]],
+  ["arrivals above the ceiling leave nothing", [vus(3), rate(70)], [0]],
 ])
   it(`of 66 iterations a second, ${name}`, () => {
     assert.deepEqual(partsOf(rateAllowance, 66, scenarios, expected.length, factors), expected);
@@ -47,7 +63,41 @@ for (const [name, scenarios, expected] of [
   ["an agent keeps its looping VUs", [vus(3), rate(9)], [4, 3]],
   ["a later scenario comes first", [fixed(7), vus(6, { startTime: "5s" })], [5, 2]],
   ["every agent gets one", [rate(9)], [1, 1, 1, 1, 1, 1, 1, 1]],
+  ["a scenario counts from its start", [vus(3), vus(5, { startTime: "10s" })], [7]],
+  ["a scenario does not count before its start", [vus(3), vus(5, { startTime: "10.001s" })], [Infinity]],
+  ["a scenario counts during its graceful stop", [vus(3), vus(5, { duration: "5s", gracefulStop: "5.001s" })], [7]],
+  ["a scenario does not count after that", [vus(3), vus(5, { duration: "5s", gracefulStop: "5s" })], [Infinity]],
 ])
   it(`of 7 VUs, ${name}`, () => {
     assert.deepEqual(partsOf(vuAllowance, 7, scenarios, expected.length), expected);
   });
+
+const falling = {
+  executor: "ramping-arrival-rate",
+  startRate: 30,
+  stages: [
+    { duration: "9s", target: 30 },
+    { duration: "0s", target: 10 },
+    { duration: "9s", target: 10 },
+  ],
+};
+
+for (const [name, scenarios, expected] of [
+  ["arrivals may use all of the ceiling", [rate(10), rate(5)], 4],
+  ["arrivals are never slowed", [rate(120)], 1],
+  ["the higher rate of a moment ago counts", [falling], 2],
+  ["looping VUs have the rest", [rate(10), vus(1, { startTime: "10s" })], 1],
+  ["VUs that have ended leave it", [rate(10), { ...fixed(1), maxDuration: "10s" }], 6],
+  ["VUs that come later leave it", [rate(10), { ...fixed(1), startTime: "11s" }], 6],
+  ["a ramp without VUs leaves it", [rate(10), { ...ramp, startTime: "10s" }], 6],
+])
+  it(`in catching up under a ceiling of 60 a second, ${name}`, () => {
+    assert.deepEqual(partsOf(catchUpSpeed, 60, scenarios, 1), [expected]);
+  });
+
+it("a ceiling on the duration counts from the start of the run", () => {
+  const endsMs = [{ duration: 500 }, { rate: 5 }, undefined].map((allowed) =>
+    allowedUntilMs({ startAtMs: 1000, allowed }),
+  );
+  assert.deepEqual(endsMs, [1500, Infinity, Infinity]);
+});
