@@ -6,6 +6,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
+import { fromLastRelease, toLastRelease } from "../../node/wire/last-release.ts";
 import { Operators } from "../../node/wire/permit.ts";
 import { planHash } from "../../node/wire/plan-hash.ts";
 import { readFrame, writeFrame } from "../../node/wire/schema.ts";
@@ -54,6 +55,27 @@ for (const level of [8, 9])
     assert.deepEqual([sent.control.abort.cause, sent.control.abort.ceiling], [2, true]);
     assert.deepEqual(decodeFrame(bytes).runs, [run]);
   });
+
+// Release 0.10 knows the causes up to "unready", which is number 2.
+for (const [cause, number, arrives] of [
+  ["setup", 1, "setup"],
+  ["unready", 2, "unready"],
+  ["blind", 2, "blind"],
+  ["unsent", 2, "unready"],
+])
+  it(`the cause "${cause}" of a run of release 0.10 is sent as ${number}, and arrives as "${arrives}"`, () => {
+    const control = { ...RUN.control, stopAtMs: 1, stopReason: "aborted", abort: { cause, reason: "why" } };
+    const bytes = encodeFrame({ runs: [{ spec: { ...RUN.spec, level: 9 }, control }] });
+    const causes = [readFrame(bytes).lastReleaseRuns, decodeFrame(bytes).runs].map(([run]) => run.control.abort.cause);
+    assert.deepEqual(causes, [number, arrives]);
+  });
+
+it("a run of release 0.10 is refused if its plan lacks the level or does not match its hash", () => {
+  const run = { document: '{"a":1}', planHash: planHash('{"a":1}'), control: {} };
+  assert.throws(() => fromLastRelease(run), /does not begin with its protocol level/);
+  const sent = toLastRelease({ ...run, level: 9 });
+  assert.throws(() => fromLastRelease({ ...sent, planHash: run.planHash }), /does not match its hash/);
+});
 
 it("a run whose Grafana could not be a link is refused", () => {
   for (const url of ["", "javascript:alert(1)", "https://ana:pw@g.test/"]) {
