@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { certainInSetting, certainInText, hasCredentialInCode } from "../../../node/cli/cluster/certain-credentials.ts";
 import { checkNoCredentials, filesWithCredentials } from "../../../node/cli/cluster/job-credentials.ts";
 
 const TOKEN = "4f9a1c77e2b04d5f";
@@ -47,4 +48,32 @@ test("an argument or a patch is refused only if it certainly has a credential", 
     if (isRefused) assert.throws(check, { code: "USAGE" }, JSON.stringify(job));
     else check();
   }
+});
+
+test("a value is more readily a credential in a setting than in a text", () => {
+  for (const [name, value, inSetting, inText] of [
+    ["token", "sunshine", true, false],
+    ["token", "sunshine42", true, true],
+    ["token", "ab12", true, false],
+    ["token", "sunshine 42", true, false],
+    ["token", "yes", false, false],
+    ["token", "999", false, false],
+    ["auth", "sunshine42", true, false],
+    ["auth", TOKEN, true, true],
+    ["password", "rain", true, true],
+    ["password", "fog", true, false],
+    ["password", "string", true, false],
+    ["password", "two words", true, false],
+    ["password", "{pw}", true, false],
+    ["db", "postgres://app:app@db/shop", true, false],
+    ["db", "postgres://app:hunter2@db/shop", true, true],
+  ]) {
+    const found = [certainInSetting, certainInText].map((rule) => rule(name, value).length > 0);
+    assert.deepEqual(found, [inSetting, inText], `${name}=${value}`);
+  }
+});
+
+test("a login in a URL and a JSON Web Token are found outside of strings too", () => {
+  const comments = ["# postgres://app:hunter2@db/shop", "# eyJhbGciOiJub25lIn0.e30.c2ln", "# eyJwYWdlIjoyMzR9"];
+  assert.deepEqual(comments.map(hasCredentialInCode), [true, true, false]);
 });

@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { TableWriter } from "../../../node/engine/data/packed-table.ts";
 import { Credentials } from "../../../node/engine/recording/credentials.ts";
 import { maskJson, withMarkedSecrets, withoutSecrets } from "../../../node/engine/recording/setup-marks.ts";
+import { plan } from "../../core/support.ts";
 
 test("the credentials of a setup are masked from the time that it has returned, and after its renewal", () => {
   const inputs = { secrets: { pw: "pw" }, setupData: null };
@@ -50,4 +52,43 @@ test("a captured token is masked under a name such as tokenAdmin, or by its issu
 test("a token with its issuer's prefix is masked after Bearer, under any name", () => {
   const credentials = new Credentials().add("variables", { GITHUB: "Bearer ghp_7c2e9b11d4a86e30" });
   assert.equal(credentials.mask("/ghp_7c2e9b11d4a86e30"), "/***");
+});
+
+test("the credentials of a plan and of its files are masked, and a large table does not crowd out a small file", () => {
+  const table = `password\n${Array.from({ length: 100 }, (_, i) => `row-${i}-word`).join("\n")}`;
+  const files = { "users.csv": Buffer.from(table), ".env": Buffer.from("TOKEN=of-the-file-1") };
+  const { mask } = new Credentials({ secrets: {}, files }, plan(1, 1, { env: { TOKEN: "of-the-plan-1" } }));
+  assert.equal(mask(`of-the-plan-1 row-99-word ${btoa("of-the-file-1")}`), "*** *** ***");
+});
+
+test("a tag is masked unless the plan has done that", () => {
+  const tags = [false, true].map((isReserved) => ({ name: "name", value: "/pw?token=a", isReserved }));
+  const masked = new Credentials({ secrets: { key: "pw" } }).maskTags(tags);
+  assert.deepEqual(
+    masked.map(({ value }) => value),
+    ["/***?token=***", "/pw?token=a"],
+  );
+});
+
+test("a secret that a thread fetches is masked beside those that it had", () => {
+  const credentials = new Credentials({ secrets: { key: "first" } });
+  credentials.addSecret("second");
+  assert.equal(credentials.mask("first second"), "*** ***");
+});
+
+test("the credentials of a packed table are masked, and its other cells are not", () => {
+  const table = new TableWriter();
+  for (const row of [
+    ["ann-1234", "first-1"],
+    ["bob-1234", "second-2"],
+  ]) {
+    for (const cell of row) table.addText(cell);
+    table.endRow();
+  }
+  const data = {
+    users: { fields: ["user", "password"], file: "packed" },
+    absent: { fields: ["token"], file: "other" },
+  };
+  const { mask } = new Credentials({ secrets: {}, files: { packed: table.finish().buffer } }, plan(1, 1, { data }));
+  assert.equal(mask("bob-1234 first-1 second-2"), "bob-1234 *** ***");
 });

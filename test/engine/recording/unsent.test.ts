@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Misses } from "../../../node/engine/recording/misses.ts";
 import { listingWatcher, missWatcher, UNSENT } from "../../../node/engine/recording/unsent.ts";
+import { holdsAddress, isUsersAddress } from "../../../node/loader/options/addresses.ts";
 import { allIfLocal, withUnsent } from "../../../node/loader/options/environment.ts";
 
 const SHELL = {
@@ -88,3 +89,24 @@ it("a listing does no harm in an ordinary shell or CI job", () => {
   };
   assert.equal(listingIn({ ...addresses, ...others }, assert.fail), null);
 });
+
+for (const [name, value, isAddress, isUsers = isAddress] of [
+  ["db.url", "shop", true],
+  ["KAFKA_BROKERS", "shop", true],
+  ["GHOST", "shop", false],
+  ["HOST_COUNT", "3", false],
+  ["SHOP", "localhost", true],
+  ["SHOP", "shop.eu:8080", true],
+  ["SHOP", "shop.internal/a", true],
+  ["SHOP", "10.0.0.7", true],
+  ["SHOP", "shop.company", false],
+  ["SHOP_VERSION", "10.0.0.7", false],
+  ["SHOP_VERSION", "10.0.0.7:80", true],
+  ["SHOP_PORT", "tcp://10.0.0.7:80", true],
+  ["SHOP_URL", "/run/shop.sock", true, false],
+  ["SHOP_URL", "unix:/run/shop.sock", true, false],
+  ["AWS_ENDPOINT_URL", "http://shop", true, false],
+])
+  it(`${name}=${value} is ${isUsers ? "a user's" : isAddress ? "another" : "no"} address`, () => {
+    assert.deepEqual([holdsAddress(name, value), isUsersAddress(name, { [name]: value })], [isAddress, isUsers]);
+  });

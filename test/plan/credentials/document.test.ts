@@ -1,3 +1,5 @@
+// Tests what is masked in the document of a plan before it is stored or shown.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { maskedDocument } from "../../../node/plan/credentials/document.ts";
@@ -24,3 +26,23 @@ test("no credential of a plan or a script is stored, and the rest is", () => {
     headers: { authorization: "***", "x-token": "{{ secret.t }}" },
   });
 });
+
+for (const [name, document, expected = document] of [
+  ["numbers, switches and nulls stay", { rate: 5, use_auth: true, token: null }],
+  ["a number is masked under a credential's name", { pin: 1234 }, { pin: "***" }],
+  ["all that is below a variable is masked", { env: { A: { b: [1, "c"] } } }, { env: { A: { b: ["***", "***"] } } }],
+  [
+    "the hashes of selected values are masked",
+    { maskedSelections: { sha256: "a" } },
+    { maskedSelections: { sha256: "***" } },
+  ],
+  ["a credential in a key is masked", { "GET /?token=a": 1 }, { "GET /?token=***": 1 }],
+  [
+    "a credential is masked wherever else it stands",
+    { token: "hunter2", hunter2: "/hunter2" },
+    { token: "***", "***": "/***" },
+  ],
+  ["a text of 16,384 characters stays whole", { body: "a ".repeat(8192) }],
+  ["a longer text is cut", { body: `${"a ".repeat(8192)}b` }, { body: `${"a ".repeat(8192)}…` }],
+])
+  test(name, () => assert.deepEqual(maskedDocument(JSON.stringify(document)), expected));

@@ -4,8 +4,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Credentials } from "../../../node/engine/recording/credentials.ts";
 import { maskOf } from "../../../node/plan/credentials/mask.ts";
-import { credentialsOfFiles, credentialsOfPlan, credentialsOfSetup } from "../../../node/plan/credentials/sources.ts";
-import { credentialsIn } from "../../../node/plan/credentials/values.ts";
+import {
+  credentialsOfFiles,
+  credentialsOfPlan,
+  credentialsOfSetup,
+  credentialVariablesOf,
+} from "../../../node/plan/credentials/sources.ts";
+import { credentialsIn, Found, isCommon, partsOf } from "../../../node/plan/credentials/values.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { flow } from "../plan-text.ts";
 
@@ -52,6 +57,20 @@ test("a value is a credential by its name, or has one inside", () => {
     ["USE_AUTH", "true", []],
     ["Authorization", "Bearer {{ token }}", []],
     ["HOST", "https://shop.test/?page=2", []],
+    ["Proxy-Authorization", "Negotiate t0ken", ["t0ken"]],
+    ["password", "correct horse", ["correct horse"]],
+    ["Authorization", `Basic ${btoa("api-key:")}`, [btoa("api-key:"), "api-key"]],
+    ["Set-Cookie", 'sid="s3ss"', ["s3ss"]],
+    ["cookie", "s3ss", ["s3ss"]],
+    ["", "token=first&page=2&password=second&page=3", ["first", "second"]],
+    ["", "token=a&page=2&page=2", ["a"]],
+    ["", "ann:p:w@tcp(db)/shop", ["p:w"]],
+    ["", "token=***", []],
+    ["", "token=https://login.test/4f9a1c77e2b0", []],
+    ["API_KEY_PROD", "4f9a1c77e2b04d5", []],
+    ["TOKEN", "/Xk29aQ7rT1bz", ["/Xk29aQ7rT1bz"]],
+    ["TOKEN", "x".repeat(65_536), ["x".repeat(65_536)]],
+    ["TOKEN", "x".repeat(65_537), []],
   ])
     assert.deepEqual(credentialsIn(name, value), expected, `${name}=${value}`);
 });
@@ -124,4 +143,72 @@ test("a setup's value under any name of a credential is masked from 8 characters
     const { mask } = Credentials.of({ files: {}, secrets: {}, setupData: JSON.stringify({ [name]: value }) });
     for (const form of [value, encodeURI(value)]) assert.equal(mask(`/${form}`), expected, name);
   }
+});
+
+test("a cookie that was sent is a credential by its name, or from 12 characters", () => {
+  assert.deepEqual(partsOf("Cookie", "sid=1; a=elevenchars; b=twelve-chars"), ["1", "twelve-chars"]);
+});
+
+test("a value is common if it is short, or one word, or a version", () => {
+  const common = ["abc12", "abcdefg", "1234567", "sunshine", "Elevenchars", "SUNSHINE", "10.20.30"];
+  const rare = ["abc123", "12345678", "sunShine", "sun-shine", "twelveletter"];
+  assert.deepEqual([...common, ...rare].filter(isCommon), common);
+});
+
+test("the credentials of plain data are found by the names of members, pairs and columns", () => {
+  const token = "ghp_4f9a1c77e2b04d5f";
+  const afterEmptyRows = (count) => ({ fields: ["gh"], rows: [...new Array(count).fill([]), [token]] });
+  const nested = (depth) => (depth === 0 ? { token: "a" } : { inner: nested(depth - 1) });
+  for (const [name, data, expected] of [
+    ["a number", { pin: 1234, token: null }, ["1234"]],
+    ["a pair", { name: "token", value: "a" }, ["a"]],
+    ["a pair with another name", { name: "colour", value: "a" }, []],
+    ["a table", { fields: ["user", "password"], rows: [["ann", "a"], null] }, ["a"]],
+    ["rows without columns", { rows: [{ token: "a" }] }, ["a"]],
+    ["columns without rows", { fields: ["token"], rows: 5 }, []],
+    ["a token in the 100th row", afterEmptyRows(99), [token]],
+    ["a token in a later row", afterEmptyRows(100), []],
+    ["a depth of 100", nested(100), ["a"]],
+    ["a greater depth", nested(101), []],
+  ])
+    assert.deepEqual(new Found().addAll(data).values, expected, name);
+});
+
+test("only 5,000 texts of a source that may have a credential inside are searched, but each named value is", () => {
+  const found = new Found((name, value) => [value]);
+  for (let i = 0; i <= 5000; i++) found.addAll({ plain: "word", url: `page=${i}` });
+  found.add("token", "last");
+  assert.deepEqual(found.values.slice(-2), ["page=4999", "last"]);
+});
+
+test("the credentials of JMeter's plans are found in each of its forms, and installed packages are not searched", () => {
+  const property = (name, value) => `<stringProp name="${name}">${value}</stringProp>`;
+  for (const [path, text, expected] of [
+    ["a.jmx", property("Argument.value", "a") + property("Argument.name", "token"), ["a"]],
+    ["a.jmx", property("Authorization.password", "a&lt;"), ["a<"]],
+    ["a.jsonl", '{"db":"postgres://app:a@db/shop"}', ["a"]],
+    ["a.tsv", "user\tpassword\nann\t a \n", ["a"]],
+    ["a.yaml", "db:\n  - password: 'a'\n", ["a"]],
+    ["a.js", 'password = "a"', []],
+    ["node_modules/a/.env", "TOKEN=a", undefined],
+  ])
+    assert.deepEqual(credentialsOfFiles(new Map([[path, Buffer.from(text)]])).get(path), expected, text);
+});
+
+test("a variable holds a credential by its own name, by its source, or by where it is sent", () => {
+  const step = {
+    url: "/?api_key={{ inUrl }}&page={{ page }}",
+    body: '{"password": "{{ inBody }}"}',
+    headers: { authorization: "Bearer {{ inHeader }}", accept: "{{ type }}" },
+    captures: [
+      { variable: "token", source: { kind: "regex" } },
+      { variable: "fromJson", source: { kind: "json", path: "$.access_token" } },
+      { variable: "fromHeader", source: { kind: "header", header: "x-api-key" } },
+      { variable: "order", source: { kind: "json", path: "$.id" } },
+    ],
+  };
+  const { plan } = parsePlan(flow({ get: "/" }));
+  const scenarios = plan.scenarios.map((one) => ({ ...one, flow: [{ ...one.flow[0], ...step }] }));
+  const expected = ["token", "fromJson", "fromHeader", "inHeader", "inUrl", "inBody"];
+  assert.deepEqual([...credentialVariablesOf({ ...plan, scenarios })], expected);
 });

@@ -6,6 +6,8 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { toDiagnostics } from "../../../node/plan/syntax/diagnostics.ts";
 import {
   isCredentialName,
+  isSureName,
+  looksRandom,
   maskConnectionStrings,
   maskName,
   maskText,
@@ -180,3 +182,31 @@ test("the password of a connection string is masked in each of its forms", () =>
   ])
     assert.equal(maskConnectionStrings(text), text);
 });
+
+test("a value looks random from 8 characters, unless it reads as words, numbers or a file's name", () => {
+  const random = ["4f9a1c77", "123456789012", "order12345", "eu-4f9a1c"];
+  const readable = ["4f9a1c7", "12345678901", "order1234", "us-east-1", "resetPassword", "4f9a1c77.json"];
+  assert.deepEqual([...random, ...readable].filter(looksRandom), random);
+});
+
+test("a name is enough by itself unless it may be that of an object, a kind or a setting", () => {
+  const sure = ["password", "api_key", "JSESSIONID"];
+  const unsure = ["key", "project_key", "DESKTOP_SESSION", "SECRET_REGION", "page_token"];
+  assert.deepEqual([...sure, ...unsure].filter(isSureName), sure);
+  assert.deepEqual(["secret_region", "secret_sort_key"].map(isCredentialName), [true, false]);
+});
+
+for (const [name, value, expected = value] of [
+  ["a JSON Web Token is masked", "as eyJhbGciOiJub25lIn0.e30.c2ln", "as ***"],
+  ["the base64 of other JSON stays", "/items/eyJwYWdlIjoyMzR9"],
+  ["the login of a URL is masked", "https://ann:pw@shop/", "https://***@shop/"],
+  ["a key that names an object stays", "GET /search?key=shoes"],
+  ["a random key is masked", "GET /search?key=4f9a1c77", "GET /search?key=***"],
+  [
+    "a URL within words is masked to the next space",
+    "opens http://shop/?token=a twice",
+    "opens http://shop/?token=*** twice",
+  ],
+  ["words without a URL stay", "checks that token=valid"],
+])
+  test(`in a tag, ${name}`, () => assert.equal(maskName(value), expected));
