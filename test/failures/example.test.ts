@@ -9,6 +9,7 @@ import { EXCHANGE } from "../../node/common/exchange-schema.ts";
 import { chanceOf } from "../../node/core/aggregation/common.ts";
 import { Credentials } from "../../node/engine/recording/credentials.ts";
 import { exampleOf } from "../../node/engine/session/example.ts";
+import { headersOf, occurrenceOf } from "../../node/engine/session/occurrence.ts";
 import { readCsv } from "../../node/loader/files/csv.ts";
 import { readJsonTable } from "../../node/loader/files/json-table.ts";
 import { MAX_EXCHANGE_LENGTH } from "../../node/metrics/series/example.ts";
@@ -162,4 +163,141 @@ test("the chance that one value gets all trials is that of drawing it each time"
   assert.ok(Math.abs(chanceOf(4, 1, 1 / 50) - 50 ** -3) < 1e-12);
   assert.deepEqual([chanceOf(100, 1, 1), chanceOf(100, 0.9, 0.95), chanceOf(100, 1, 0)], [1, 1, 1]);
   assert.ok(chanceOf(20, 0.9, 0.5) > chanceOf(20, 1, 0.5));
+});
+
+test("an example has its request's place and times, the id of its trace, and the rows of four files", () => {
+  const rows = [0, 1, 2, 3, 4].map((row) => ({ source: { placeOf: (at) => ({ file: "a.csv", line: at + 2 }) }, row }));
+  const request = {
+    method: "GET",
+    origin: "http://a",
+    path: "/",
+    body: null,
+    headers: ["Traceparent", `00-${"ab".repeat(16)}-01-01`],
+  };
+  const place = { address: "10.0.0.1:80", instance: "pod-1", status: 500 };
+  const actor = { vu: 3, iteration: 0, screenshot: "a.png" };
+  assert.deepEqual(exampleOf({ ...place, durationMs: 1.23456, actor: { ...actor, rows }, request }, mask, false), {
+    ...place,
+    ...actor,
+    method: "GET",
+    url: "http://a/",
+    durationMs: 1.235,
+    traceId: "ab".repeat(16),
+    rows: [2, 3, 4, 5].map((line) => ({ file: "a.csv", line })),
+  });
+  assert.deepEqual(exampleOf({ status: 0, durationMs: -1, actor: { rows: [] } }, mask, true), {
+    status: 0,
+    durationMs: 0,
+  });
+});
+
+test("a URL of more than 512 characters is cut, and its exchange has 8,192 of them", () => {
+  const lengths = [512, 513, 8193].map((length) => {
+    const { example, url } = described({ path: "/".repeat(length - "http://a".length) });
+    return [example.url.length, example.url.at(-1), url?.length];
+  });
+  assert.deepEqual(lengths, [
+    [512, "/", undefined],
+    [512, "…", 513],
+    [512, "…", 8192],
+  ]);
+});
+
+for (const [name, lengths, kept, areHeadersCut] of [
+  ["a header of 1,024 characters stays whole", [1024, 0], [1024, 0], undefined],
+  ["a longer header is cut, and leaves room for the next", [1025, 1], [1024, 1], true],
+  [
+    "headers are kept while they have less than 4,096 characters",
+    [1019, 1019, 1019, 1018, 1],
+    [1019, 1019, 1019, 1018, 1],
+    undefined,
+  ],
+  ["further headers are left out", [1019, 1019, 1019, 1019, 1], [1019, 1019, 1019, 1019], true],
+])
+  test(name, () => {
+    const { request } = described({ headers: lengths.flatMap((length) => ["a", "/".repeat(length)]) });
+    assert.deepEqual([request.headers.map(([, value]) => value.length), request.areHeadersCut], [kept, areHeadersCut]);
+  });
+
+test("a credential's header that is empty is shown as empty", () => {
+  assert.deepEqual(described({ headers: ["authorization", ""] }).request.headers, [["authorization", ""]]);
+});
+
+test("a body counts as unseen only if something shows that one was sent", () => {
+  const requests = [{ headers: ["transfer-encoding", "chunked"] }, { isObserved: true, method: "GET" }, {}];
+  assert.deepEqual(
+    requests.map((one) => described(one).request.body),
+    [{ omitted: "discarded" }, undefined, undefined],
+  );
+  assert.deepEqual(described({ body: "a", headers: ["content-length", "1"] }).request.body, { bytes: 1, text: "a" });
+});
+
+test("the last 1,024 characters of a body's start are dropped, however short the start is", () => {
+  const bodyOf = (bytes) => described({}, { ...answer("/".repeat(2000)), bytes }).response.body;
+  assert.deepEqual(bodyOf(SAMPLE_BYTES + 1), { bytes: SAMPLE_BYTES + 1, text: "/".repeat(976), isCut: true });
+  assert.deepEqual(bodyOf(2000), { bytes: 2000, text: "/".repeat(2000) });
+});
+
+const GET = {
+  method: "GET",
+  origin: "https://a:8443",
+  path: "/",
+  headers: [],
+  body: null,
+  http: { addsUserAgent: false },
+};
+
+for (const [name, protocol, request, expected] of [
+  ["a request has its host", "http", {}, "host a:8443"],
+  ["a POST has its length, even without a body", "http", { method: "POST" }, "host a:8443 content-length 0"],
+  ["a GET has a length if it has a body", "http", { body: "é" }, "host a:8443 content-length 2"],
+  [
+    "a request's own headers are not added again",
+    "http",
+    { body: "a", headers: ["Host", "b", "Content-Length", "1"] },
+    "Host b Content-Length 1",
+  ],
+  ["a value is not taken for a name", "http", { headers: ["vary", "host"] }, "host a:8443 vary host"],
+  ["a request has the driver's user agent", "http", { http: undefined }, "host a:8443 user-agent loadswarm"],
+  ["a call of gRPC has only the user agent", "grpc", {}, "user-agent loadswarm"],
+  ["a package's own request gets none", "http", { isObserved: true }, ""],
+  [
+    "a message has its settings",
+    "tcp",
+    { message: { settings: { until: "x", tls: {} }, values: { id: 1 } } },
+    "until x id 1",
+  ],
+  [
+    "a message of MQTT has its topic",
+    "mqtt",
+    { message: { mqtt: { qos: 1 }, values: { topic: "t", password: "p" } } },
+    "topic t qos 1",
+  ],
+])
+  test(`among the headers of an example, ${name}`, () => {
+    assert.equal(
+      headersOf(protocol, { ...GET, ...request })
+        .join(" ")
+        .replace(/(loadswarm)\S*/, "$1"),
+      expected,
+    );
+  });
+
+test("an example has the last request of a redirect, and the response's body only if it has failed", () => {
+  const given = { ...GET, cookies: { headerFor: () => "a=1" } };
+  const exchange = { startMs: 10, endMs: 35, status: 500, bodyBytes: 4, sample: () => Buffer.from("oops") };
+  const factsOf = (...args) => {
+    const { atMs, durationMs, protocol, request, response } = occurrenceOf(given, ...args);
+    return [atMs, durationMs, protocol, request.path, request.headers.includes("cookie"), response?.start.toString()];
+  };
+  assert.deepEqual(factsOf(exchange), [10, 25, "http", "/", true, "oops"]);
+  assert.deepEqual(factsOf({ ...exchange, request: { ...given, path: "/b" } }, false), [
+    10,
+    25,
+    "http",
+    "/b",
+    false,
+    "",
+  ]);
+  assert.equal(factsOf({ ...exchange, status: 0, sample: () => "" }).at(-1), undefined);
 });
