@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { describePlan } from "../../node/loader/describe-plan.ts";
 import { load } from "../../node/loader/load.ts";
+import { isNearlyExact, roundingWarnings } from "../../node/loader/mix.ts";
 import "../../node/tools/table.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
@@ -27,6 +28,10 @@ for (const [scenarios, flags, expected] of [
   [{ a: rate(9), b: once }, { factor: 2 }, /does not multiply the fixed iterations of b/],
   [{ a: rate(9, { maxVUs: 5 }) }, { factor: 2 }, /does not raise maxVUs or connections, so a may drop/],
   [{ a: rate(9, { maxVUs: 5 }) }, { factor: 0.5 }, /^$/],
+  [{ a: rate(9) }, { factor: 2 }, /^$/],
+  [{ a: users(1), b: once }, { vus: 3, duration: 10_000 }, /--vus 3 changes the test's mix, [^;]*$/],
+  [{ a: rate(9) }, { vus: 3 }, /^$/],
+  [{ a: users(3), b: users(1) }, { iterations: 8 }, /--iterations 8 may change .* the iterations among a, b as 6 : 2/],
   [{ a: once }, { factor: 2 }, /--factor: cannot multiply this test, because it runs a fixed number/],
   [{ a: users(100_000) }, { factor: 1000 }, /--factor: .* more than any plan may ask for/],
   [{ a: users(3), b: users(1) }, { vus: 8 }, /^$/],
@@ -49,4 +54,12 @@ it("a description has the multiplied load", async () => {
     describePlan(plan).scenarios.map((one) => one.load),
     ["27/s for 10s, 270 iterations", "6 virtual users for 10s"],
   );
+});
+
+it("rounding may move a scenario's users by 2 % without a warning", () => {
+  assert.deepEqual(
+    [979, 981, 1019, 1021].map((whole) => isNearlyExact(whole, 1000)),
+    [false, true, true, false],
+  );
+  assert.deepEqual(roundingWarnings(1.234, [["a", 1]]), ["the factor 1.234 rounds the users of a from 1.23 to 1"]);
 });

@@ -102,3 +102,53 @@ it("moves a start that would change the mix with a warning, and refuses flags th
   assert.throws(() => rangeFor([rate(5)], { rate: 9, "max-rate": 8 }), /--max-rate is below --rate/);
   assert.throws(() => rangeFor([rate(5)], { vus: 9 }), /only for a test with users/);
 });
+
+const MIXED = [rate(10), users(2)];
+const CROWD = [users(3), users(2)];
+
+for (const [name, scenarios, flags, expected] of [
+  ["a test of rates starts at 50 a second", [rate(5), rate(3)], {}, [undefined, 50, 50_000]],
+  ["a lower maximum lowers that start", [rate(5)], { "max-rate": 20 }, [undefined, 20, 20]],
+  ["a search may start at its maximum", [rate(5)], { rate: 20, "max-rate": 20 }, [undefined, 20, 20]],
+  ["--factor multiplies the sum of the rates", [rate(5), rate(3)], { factor: 3 }, [undefined, 24, 50_000]],
+  ["a test of users goes from 10 to 10,000", CROWD, {}, ["users", 10, 10_000]],
+  ["a higher --vus raises that maximum", CROWD, { vus: 20_000 }, ["users", 20_000, 20_000]],
+  ["--max-vus asks for users", [users(3)], { "max-vus": 50 }, ["users", 10, 50]],
+  ["a mixed test starts as it is written", MIXED, {}, ["factor", 1, 5000]],
+  ["--rate gives a mixed test its factor", MIXED, { rate: 30 }, ["factor", 3, 5000]],
+  ["--vus gives a mixed test its factor", MIXED, { vus: 8 }, ["factor", 4, 5000]],
+])
+  it(name, () => {
+    const { unit, start, max } = rangeFor(scenarios, flags);
+    assert.deepEqual([unit, start, max], expected);
+  });
+
+it("warns that --rate does nothing for a test of users", () => {
+  const warnings = [];
+  assert.equal(rangeFor(CROWD, { rate: 99 }, (text) => warnings.push(text)).start, 10);
+  assert.match(warnings.join(), /^--rate is ignored/);
+});
+
+const RATES = { "max-rate": 100 };
+
+for (const [name, scenarios, kind, limit, expected] of [
+  ["a ceiling on the rate ends a search", [rate(5)], "rate", 80, [80, "--allow-rate 80 on the agent a"]],
+  ["a ceiling at the flag's value is not blamed", [rate(5)], "rate", 100, [100, undefined]],
+  ["a start above a ceiling stays", [rate(5)], "rate", 20, [50, "--allow-rate 20 on the agent a"]],
+  ["a ceiling on the rate bounds a factor", MIXED, "rate", 80, [8, "--allow-rate 80 on the agent a"]],
+  ["a ceiling on the VUs does not bound a rate", [rate(5)], "vus", 5, [100, undefined]],
+  ["a ceiling on the duration bounds no load", [rate(5)], "duration", 5, [100, undefined]],
+])
+  it(name, () => {
+    const { max, ceiling } = withinCeilings(rangeFor(scenarios, RATES), [{ kind, limit, agent: "a" }]);
+    assert.deepEqual([max, ceiling], expected);
+  });
+
+it("the iterations of a pass bound users by the lowest rate that is allowed, but never below that pass", () => {
+  const under = (limit) => withinCeilings(rangeFor(CROWD, RATES), [{ kind: "rate", limit, agent: "a" }]);
+  const ranges = [afterPass(under(80), 20, 40), afterPass(under(200), 20, 40), afterPass(under(80), 20, 400)];
+  assert.deepEqual(
+    [...ranges, afterPass(rangeFor([rate(5)], RATES), 50, 400)].map(({ max }) => max),
+    [40, 50, 20, 100],
+  );
+});
