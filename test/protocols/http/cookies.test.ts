@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CookieJar } from "../../../node/protocols/http/cookies.ts";
+import { CookieJar, remembering, valueSetBy } from "../../../node/protocols/http/cookies.ts";
 import { MAX_COOKIE_BYTES, MAX_COOKIES } from "../../../node/protocols/http/limits.ts";
 
 const HOST = "http://shop.example.com/a/b";
@@ -120,4 +120,34 @@ test("max-age counts from when a cookie was set, however often it is sent", (t) 
     return jar.headerFor(new URL(HOST));
   });
   assert.deepEqual(sent, ["a=b", "a=b", null]);
+});
+
+test("cookies with longer paths are sent first, and a cookie may have exactly 4,096 bytes", () => {
+  const [jar, url] = [new CookieJar(), new URL(HOST)];
+  jar.store(url, ["short=1; path=/", "long=2; path=/a/b", "also=3; path=/"]);
+  assert.equal(jar.headerFor(url), "long=2; short=1; also=3");
+  jar.store(url, ["fits=".padEnd(4096, "x"), "over=".padEnd(4097, "x")]);
+  assert.deepEqual(
+    jar.sentTo(url).map(({ name }) => name),
+    ["long", "fits", "short", "also"],
+  );
+});
+
+for (const [name, values, expected] of [
+  ["the last header that sets a cookie gives its value", ["a=1", " a = 2 ; path=/", "b=3"], "2"],
+  ["other cookies give none", ["b=1; a=2", "a"], undefined],
+  ["a max-age of 0 deletes it", ["a=1", "a=2; Max-Age=0"], null],
+  ["a date in the past deletes it", ["a=1; Expires=Thu, 01 Jan 1970 00:00:01 GMT"], null],
+  ["max-age overrules the date", ["a=1; Max-Age=60; Expires=Thu, 01 Jan 1970 00:00:01 GMT"], "1"],
+  ["a date without a time is ignored", ["a=1; Expires=01 Jan 1999"], "1"],
+  ["a date without a month's name is ignored", ["a=1; Expires=1999-01-01 00:00:00"], "1"],
+])
+  test(`in a response, ${name}`, () => assert.equal(valueSetBy(values, "a"), expected));
+
+test("attributes that repeat are parsed once, and those that do not are forgotten", () => {
+  const remembered = remembering((text) => [text]);
+  const first = remembered("a");
+  assert.equal(remembered("a"), first);
+  for (let i = 0; i < 33; i++) remembered(String(i));
+  assert.notEqual(remembered("a"), first);
 });

@@ -28,6 +28,10 @@ const WAITS = [
   ["a browser that had almost nothing to do", 1, 10, 150, null],
   ["many VUs whose waits are short for each", 20, 1000, 3000, null],
   ["a system without these statistics", 1, 0, 0, null],
+  ["waits of one and a half times the work", 10, 2000, 3000, null],
+  ["waits just above that", 10, 2000, 3002, 7],
+  ["waits of 200 ms for each VU", 10, 1000, 2000, null],
+  ["waits just above 200 ms", 10, 1000, 2002, 5],
 ];
 
 for (const [name, visits, ranMs, waitedMs, carried] of WAITS)

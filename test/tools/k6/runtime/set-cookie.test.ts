@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CookieJar } from "../../../../node/protocols/http/cookies.ts";
 import { keep, responseCookiesOf } from "../../../../node/tools/k6/runtime/http/cookies.ts";
+import { receivedOf } from "../../../../node/tools/k6/runtime/http/set-cookie.ts";
 import { Random } from "../../../support/random.ts";
 
 const HUGE = `a=${"x".repeat(9000)}`;
@@ -85,3 +86,21 @@ describe("a script's cookies", () => {
     }
   });
 });
+
+for (const [name, expires, expected] of [
+  ["a date with spaces is read", "Tue, 03 Feb 2099 04:05:06 GMT", "2099-02-03T04:05:06Z"],
+  [
+    "a date with hyphens is read, and its zone is taken as UTC",
+    "Sat, 31-Jan-2099 04:05:06 CET",
+    "2099-01-31T04:05:06Z",
+  ],
+  ["the 29th of February exists in a leap year", "Wed, 29 Feb 2096 00:00:00 GMT", "2096-02-29T00:00:00Z"],
+  ["it does not in another year", "Sun, 29 Feb 2099 00:00:00 GMT", null],
+  ["there is no day 0", "Sun, 00 Feb 2099 00:00:00 GMT", null],
+  ["a month must be known", "Sun, 01 Foo 2099 00:00:00 GMT", null],
+  ["the year 1 means no expiry", "Mon, 01 Jan 0001 00:00:00 GMT", null],
+  ["a year of two digits is not read", "Tue, 03-Feb-99 04:05:06 GMT", null],
+])
+  it(`in a cookie's expiry, ${name}`, () => {
+    assert.equal(receivedOf(`a=b; Expires=${expires}`).attributes.expiresAtMs, expected && Date.parse(expected));
+  });

@@ -25,6 +25,25 @@ it("a logged object keeps its errors, and what JSON lacks", () => {
   assert.equal(loggedTextOf(value), text);
 });
 
+const circle = { inner: [] };
+circle.inner.push(circle);
+const twice = {};
+
+for (const [name, value, text] of [
+  ["a string has no quotes", "a", "a"],
+  ["a string in a list has quotes", ["a", true, null], '[ "a", true, null ]'],
+  ["an empty list or object has no spaces", [[], {}], "[ [], {} ]"],
+  ["a function has no source", { f() {} }, "{ f: [object Function] }"],
+  ["a symbol is its description", Symbol("a"), "a"],
+  ["a circle is named", circle, "{ inner: [ [Circular] ] }"],
+  ["an object that appears twice is no circle", [twice, twice], "[ {}, {} ]"],
+  ["an invalid date is an empty object", new Date(Number.NaN), "{}"],
+  ["a typed array has its type and length", Int16Array.of(1, -2), "Int16Array(2) [ 1, -2 ]"],
+  ["an empty typed array has no spaces", new Uint8Array(0), "Uint8Array(0) []"],
+  ["a buffer has its bytes", Uint8Array.of(1, 255).buffer, "ArrayBuffer { [Uint8Contents]: <01 ff>, byteLength: 2 }"],
+])
+  it(`in the log, ${name}`, () => assert.equal(loggedTextOf(value), text));
+
 it("a logged object that is huge, deep or shared many times gives a short text", () => {
   let [deep, shared] = [[], {}];
   for (let i = 0; i < 100_000; i++) deep = [deep];
