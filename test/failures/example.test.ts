@@ -185,6 +185,7 @@ test("an example has its request's place and times, the id of its trace, and the
     traceId: "ab".repeat(16),
     rows: [2, 3, 4, 5].map((line) => ({ file: "a.csv", line })),
   });
+  assert.deepEqual(exampleOf({ status: 0 }, mask, true), { status: 0 });
   assert.deepEqual(exampleOf({ status: 0, durationMs: -1, actor: { rows: [] } }, mask, true), {
     status: 0,
     durationMs: 0,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { afterPass, rangeOf, withinCeilings } from "../../../node/cli/breakpoint/range.ts";
+import { afterPass, nearestLoad, rangeOf, withinCeilings } from "../../../node/cli/breakpoint/range.ts";
 import { boundsOf, endingOf, nextLoad } from "../../../node/cli/breakpoint/search.ts";
 import { StepPlan } from "../../../node/cli/breakpoint/step-plan.ts";
 import { parseOrThrow } from "../../../node/loader/files/plan-file.ts";
@@ -152,3 +152,13 @@ it("the iterations of a pass bound users by the lowest rate that is allowed, but
     [40, 50, 20, 100],
   );
 });
+
+// Users in the mix 1 : 1 come in pairs.
+for (const [name, scenarios, wanted, low, high, expected] of [
+  ["the nearest load that keeps the mix is chosen, and the lower of two", [users(1), users(1)], 7, 0, 100, 6],
+  ["a load at the lower bound is not chosen", [users(1), users(1)], 7, 6, 8, 8],
+  ["a load above the upper bound is not chosen", [users(1), users(1)], 8, 6, 7, null],
+  ["a factor has three digits", [rate(1), users(100)], 1.23456, 0, 100, 1.23],
+  ["a rate is taken as it is", [rate(1)], 1.23456, 0, 100, 1.23456],
+])
+  it(name, () => assert.equal(nearestLoad(rangeFor(scenarios), wanted, low, high), expected));

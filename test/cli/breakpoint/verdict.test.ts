@@ -1,3 +1,5 @@
+// Tests whether a step of a search has passed, what has limited it, and what the search then reports.
+
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { breakpointText } from "../../../node/cli/breakpoint/report.ts";
@@ -193,3 +195,51 @@ it("asks for no more agents if the load has used little of their CPU", () => {
   assert.deepEqual([resultAt(0.9).agentsNeeded, resultAt(0.04).agentsNeeded], [25, undefined]);
   assert.match(breakpointText(resultAt(0.04)), /when its machine is idle/);
 });
+
+it("counts iterations for a rate and requests for users, in each second of the step", () => {
+  const requests = { total: 600, failed: 0, unanswered: 200 };
+  const figures = [undefined, "users"].map((unit) => {
+    const one = stepOf(summaryAt(100, { requests, durationSeconds: 3 }), 50, 2000, unit);
+    return [one.achievedRate, one.servedRate, one.requestsPerSecond, one.failedFraction];
+  });
+  assert.deepEqual(figures, [
+    [50, 37.5, 400, 0.25],
+    [300, 225, 400, 0.25],
+  ]);
+});
+
+it("keeps the thresholds that can fail a step, and its 100 busiest endpoints", () => {
+  const [endpoint] = Object.values(fullSummary().steps);
+  const steps = Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`e${i}`, { ...endpoint, requests: i + 1 }]));
+  const thresholds = [
+    ...threshold(true).thresholds,
+    ...threshold(true, { metric: "checks", level: "warn" }).thresholds,
+  ];
+  const kept = step(100, { steps, thresholds });
+  assert.deepEqual(kept.thresholds, [{ metric: "http_req_duration", expression: "p(95)<9" }]);
+  assert.deepEqual([Object.keys(kept.endpoints).length, "e0" in kept.endpoints], [100, false]);
+});
+
+const lacking = (dropped) => ({ iterations: { scheduled: 1000, started: 1000, dropped, lost: 0 } });
+
+for (const [name, options, limitedBy] of [
+  ["the default threshold on checks fails a step", threshold(false, { metric: "checks", default: true }), "target"],
+  ["1 % of the iterations may lack a VU", lacking({ max_vus: 10 }), undefined],
+  ["more may not, wherever the VUs were missing", lacking({ max_vus: 10, vus_elsewhere: 1 }), "max-vus"],
+  [
+    "none may if a threshold forbids it",
+    { ...lacking({ max_vus: 1 }), ...threshold(false, { metric: "dropped_iterations" }) },
+    "max-vus",
+  ],
+])
+  it(name, () => assert.equal(step(1000, options).limitedBy, limitedBy));
+
+for (const [endedBy, limitedBy, partial] of [
+  ["max-load", "max-rate", undefined],
+  ["max-steps", null, undefined],
+  ["error", null, true],
+])
+  it(`a search without a failure that ends by ${endedBy} is limited by ${limitedBy ?? "nothing known"}`, () => {
+    const result = breakpointOf("p", [step(1000)], 1000, endedBy);
+    assert.deepEqual([result.limitedBy, result.partial], [limitedBy, partial]);
+  });

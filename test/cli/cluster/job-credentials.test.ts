@@ -54,6 +54,8 @@ test("a value is more readily a credential in a setting than in a text", () => {
   for (const [name, value, inSetting, inText] of [
     ["token", "sunshine", true, false],
     ["token", "sunshine42", true, true],
+    ["token", "a1b2c3d4", true, true],
+    ["auth", "https://login.test/?token=a1b2c3d4", true, true],
     ["token", "ab12", true, false],
     ["token", "sunshine 42", true, false],
     ["token", "yes", false, false],

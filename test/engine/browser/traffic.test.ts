@@ -111,9 +111,16 @@ for (const [name, events, expected] of [
   ["a data URL is no request", [sent({}, { url: "data:,a" }), answered(200), finished], []],
   ["a blob is no request", [sent({}, { url: "blob:http://shop/1" }), answered(200), finished], []],
   ["an unfinished request counts only for the bytes sent", [sent(), answered(200), closed("tab")], [17]],
+  ["a request without a response counts only for the bytes sent", [sent(), finished], [17]],
   ["a request goes on when another tab closes", [sent(), closed("popup")], []],
 ])
   it(name, () => assert.deepEqual(valuesOf(events), expected));
+
+it("the names of headers are remembered as they were written", () => {
+  const check = ({ writtenNames: { request, response } }) =>
+    assert.deepEqual([request.get("x-id"), response.get("etag")], ["X-Id", "ETag"]);
+  samplesOf([sent({}, { headers: { "X-Id": "1" } }), answered(200, { headers: { ETag: "1" } }), check]);
+});
 
 it("a visit is navigating while a document has no response", () => {
   const states = [];

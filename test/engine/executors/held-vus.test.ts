@@ -42,6 +42,7 @@ for (const [name, words, expected, options] of [
   ["a wait goes on over several turns", "a:wait:60 a:wait:60 a:run:100", [120, 1], GOING_ON],
   ["a VU owes nothing for another's wait", "b:wait:500 a:run:100", [500, 0], GOING_ON],
   ["a fast VU misses more than a slow one", "ab:wait:100 a:run:10 b:run:100", [200, 11], GOING_ON],
+  ["a VU's own mean counts, and not that of all", "b:run:900 a:wait:200 a:run:100", [200, 2], GOING_ON],
   ["an iteration lasts as long as its pacing", "a:wait:1000 a:run:10", [1000, 2], { ...GOING_ON, pacingMs: 500 }],
   ["an iteration takes some time even if the clock stands", "a:wait:1.005 a:run:0", [1.005, 100], GOING_ON],
   ["a VU that waits at its end misses the start that was due", "a:run:100 a:wait:101", [101, 2]],

@@ -48,6 +48,12 @@ it("the leading instance keeps its own latest share", () => {
   assert.deepEqual(talliesOf(failures.map((one) => [0, undefined, ...one])), [["instance", "a", 0, 2, 0.3]]);
 });
 
+it("the row that most failures have is counted", () => {
+  const source = fileOf("a");
+  const failures = [3, 3, 3, 8].map((row) => [0, new Actor(undefined, 0, [{ source, row }])]);
+  assert.deepEqual(talliesOf(failures), [["row", "a", 5, 3, 0.1]]);
+});
+
 it("the rows of the first four files are counted", () => {
   const rows = Array.from("abcde", (file) => ({ source: fileOf(file), row: 3 }));
   const failure = [0, new Actor(undefined, 0, rows)];
