@@ -241,8 +241,10 @@ function targetReason(summary: Summary, failedFraction: number): StepFailure | n
   const top = topFailure === undefined ? "" : `; mostly ${topFailure}`;
   const hasThresholds = hasThresholdOn(summary, "http_req_failed");
   // Without a threshold on failures, `failedFraction` is stricter than the default one, as it has the unanswered requests too.
+  // But it lacks a browser's pages, and many requests can hide a few calls.
+  const replacesDefault = !hasThresholds && failedFraction >= MAX_FAILED_FRACTION;
   const crossed = thresholds.find(
-    (one) => isFailing(one) && (hasThresholds || !one.default || one.metric === "checks"),
+    (one) => isFailing(one) && (!replacesDefault || !one.default || one.metric === "checks"),
   );
   if (crossed !== undefined) return { reason: crossedText(crossed) + top };
   const [thrown] = endedIterations(summary);

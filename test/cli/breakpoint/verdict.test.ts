@@ -243,3 +243,17 @@ for (const [endedBy, limitedBy, partial] of [
     const result = breakpointOf("p", [step(1000)], 1000, endedBy);
     assert.deepEqual([result.limitedBy, result.partial], [limitedBy, partial]);
   });
+
+for (const metric of ["browser_http_req_failed{resource_type:Document}", "call_failed"])
+  it(`blames the target for the default threshold on ${metric}, although under 1 % of all requests have failed`, () => {
+    const { limitedBy, reason } = step(1000, {
+      failed: 9,
+      ...threshold(false, { metric, expression: "rate<0.01", value: 0.5, default: true }),
+    });
+    assert.deepEqual([limitedBy, reason.split(";")[0]], ["target", `${metric} rate<0.01 is 0.5`]);
+  });
+
+it("gives the share of all requests as the reason from 1 % on, in place of the default threshold", () => {
+  const { reason } = step(1000, { failed: 10, ...threshold(false, { metric: "http_req_failed", default: true }) });
+  assert.match(reason, /of the requests failed/);
+});
