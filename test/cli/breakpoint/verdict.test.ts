@@ -257,3 +257,10 @@ it("gives the share of all requests as the reason from 1 % on, in place of the d
   const { reason } = step(1000, { failed: 10, ...threshold(false, { metric: "http_req_failed", default: true }) });
   assert.match(reason, /of the requests failed/);
 });
+
+it("gives a crossed threshold as the reason if it is the test's own, or judges what those leave", () => {
+  const [ofOne] = threshold(true, { metric: "http_req_failed{name:a}" }).thresholds;
+  const [ofOthers] = threshold(false, { metric: "http_req_failed", default: true }).thresholds;
+  assert.match(step(1000, { failed: 500, ...threshold(false) }).reason, /^http_req_duration /);
+  assert.match(step(1000, { failed: 500, thresholds: [ofOne, ofOthers] }).reason, /^http_req_failed .* is 20$/);
+});
