@@ -1,9 +1,10 @@
-// Tests the counts per second and the search for bursts in them, with seeded noise.
+// Tests the counts per second and the search for bursts in them, with seeded noise and at each limit.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { burstsOf } from "../../../node/core/aggregation/bursts.ts";
+import { burstsOf, isUnusual, peaksOf } from "../../../node/core/aggregation/bursts.ts";
 import { countsOf, seriesOfSlots, slotAt, startMsOf } from "../../../node/metrics/series/per-second.ts";
+import { cases } from "../../support/cases.ts";
 import { forSeeds } from "../../support/random.ts";
 
 function noisy(random, seconds, rate, shareAt) {
@@ -48,3 +49,38 @@ it("each moment of a run of any length lies in its slot, and slots survive their
     assert.deepEqual([...countsOf(seriesOfSlots("m", slot, slot + 699))], slots);
   });
 });
+
+const spansOf = (bursts) => bursts.map(({ fromMs, untilMs }) => `${fromMs / 1000} to ${untilMs / 1000}`);
+const QUIET = Array(30).fill(0);
+const each = (events, count) => events.map(() => count);
+
+cases("a burst among 1,000 requests a second", (events) => spansOf(burstsOf(events, each(events, 1000))), [
+  ["has 2 % of them", [...QUIET, 20, 20], ["30 to 32"]],
+  ["does not have fewer", [...QUIET, 19, 19], []],
+  ["goes on after a second without events", [...QUIET, 500, 500, 0, 500, 500], ["30 to 35"]],
+  ["ends at two such seconds", [...QUIET, 500, 500, 0, 0, 500, 500], ["30 to 32", "34 to 36"]],
+]);
+
+cases("a burst among five requests a second", (events) => burstsOf(events, each(events, 5)).length, [
+  ["has five events", [...QUIET, 5], 1],
+  ["does not have four, whatever happened at other times", [1, ...QUIET, 4], 0],
+]);
+
+cases("a peak among ten requests a second", (events) => spansOf(peaksOf(events, each(events, 10), 0.2)), [
+  ["has three events", [0, 3, 0, 0, 0], ["1 to 2"]],
+  ["does not have two", [0, 2, 0, 0, 0], []],
+  ["takes the seconds that reach the least share", [0, 1, 2, 2, 1, 0, 0], ["2 to 4"]],
+  ["takes only those that reach the share of the run", [4, 4, 4, 9, 4], ["3 to 4"]],
+]);
+
+const tally = (events, requests) => ({ events, requests });
+
+cases("events are unusual", isUnusual, [
+  ["if they are five", tally(5, 5), tally(0, 1000), true],
+  ["but not four", tally(4, 4), tally(0, 1000), false],
+  ["nor if they are rarer than elsewhere", tally(5, 1000), tally(500, 1000), false],
+  // The G-statistic is 26.7 for 18 events and 25.2 for 17. With 200 requests it must reach 16 + 2 ln 200, which is 26.6.
+  ["if 18 of 100 stand against none of 100", tally(18, 100), tally(0, 100), true],
+  ["but not if 17 do", tally(17, 100), tally(0, 100), false],
+  ["nor if they could have been picked in further ways", tally(18, 100), tally(0, 100), 1, false],
+]);
