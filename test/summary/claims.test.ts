@@ -11,19 +11,10 @@ import { junit } from "../../node/summary/rendering/junit.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText } from "../../node/summary/rendering/text.ts";
-import { fullSummary } from "./summaries.ts";
+import { crossed, ended, failure, healthy, held, iterations, requests, scenario } from "./healthy.ts";
 
-const [SCENARIO] = Object.values(fullSummary().scenarios);
-const iterations = (dropped = {}, lost = 0) => {
-  const started = 1000 - lost - Object.values(dropped).reduce((sum, count) => sum + count, 0);
-  return { scheduled: 1000, started, completed: started, dropped, lost };
-};
-const requests = (failed, more) => ({ ...fullSummary().requests, total: 1000, failed, unanswered: 0, ...more });
-const held = (metric, expression, more) => ({ metric, expression, ok: true, value: 0, ...more });
-const crossed = (metric, expression, more) => held(metric, expression, { ok: false, value: 0.5, ...more });
+const SCENARIO = scenario();
 const empty = (metric, expression, more) => held(metric, expression, { value: null, noData: true, ...more });
-const failure = (kind, count, more) => ({ name: "pay", status: 0, kind, reason: "why", count, ...more });
-const ended = (counts) => ({ failedIterations: { exception: 0, failed: 0, dataExhausted: 0, ...counts } });
 const dropping = (dropped, lost) => ({
   iterations: iterations(dropped, lost),
   scenarios: {
@@ -42,21 +33,7 @@ const starved = (iterations) => ({
 const ON_CHECKS = { thresholds: [held("checks", "rate>0.9")] };
 const SHARED = { packages: { connections: 1, calls: 0, failedCalls: 0, shared: [{ name: "sdk", reason: "memory" }] } };
 
-function judged(change) {
-  return withOutcome(
-    fullSummary({
-      agents: { planned: 1, reported: 1, lost: 0, coverage: 1 },
-      ...dropping(),
-      requests: requests(0),
-      checks: {},
-      errors: [],
-      thresholds: [held("http_req_failed", "rate<0.01", { default: true })],
-      generator: { verdict: "ok" },
-      timeline: [],
-      ...change,
-    }),
-  );
-}
+const judged = (change) => withOutcome(healthy({ ...dropping(), ...change }));
 
 /** Each row has the topic of the finding that decides the run, or null if it passes. */
 const CASES = [
