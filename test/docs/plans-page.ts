@@ -119,6 +119,7 @@ const SHORT_TEXTS: Record<string, string> = {
   tls: "The [TLS settings](#tls).",
   proxy: "The URL of a [proxy](../protocols.md#proxies) for all requests.",
   hosts: "[Replaces DNS](../protocols.md#host-names) for some names.",
+  samples: "If false, examples of requests keep no headers or bodies. Default: `true`.",
   warmUp: "The length of the [warm-up](../results.md#warm-up).",
   observe: "Reads [the target's metrics](targets.md#the-targets-metrics).",
   trace: "Gives requests a [`traceparent`](../results.md#traces).",

@@ -39,7 +39,7 @@ function shapeOf(schema): string {
     },
     exact_optional: () => typeOf(schema.wrapped),
     nullable: () => `${typeOf(schema.wrapped)}|null`,
-    array: () => `${typeOf(schema.item)}[]`,
+    array: () => (schema.item.type === "nullable" ? `(${typeOf(schema.item)})[]` : `${typeOf(schema.item)}[]`),
     tuple: () => `[${schema.items.map(typeOf).join(", ")}]`,
     record: () => `Record<string, ${typeOf(schema.value)}>`,
     variant: () => schema.options.map(typeOf).join("|"),
