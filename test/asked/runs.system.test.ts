@@ -10,6 +10,7 @@ import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { MAX_ACTIVE_RUNS } from "../../node/core/limits.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, loadswarmWith, temporaryFolder } from "../support/cli.ts";
+import { itNightly } from "../support/nightly.ts";
 import { until } from "../support/until.ts";
 
 const ONCE = { executor: "shared-iterations", vus: 1, iterations: 1 };
@@ -152,7 +153,7 @@ describe("a request for a run", { concurrency: 2 }, () => {
     });
 });
 
-it("stop --all ends a full queue, and every agent confirms it", async (t) => {
+itNightly("stop --all ends a full queue, and every agent confirms it", async (t) => {
   const { paths, call, queue, cli } = await swarm(t);
   for (let i = 0; i < MAX_ACTIVE_RUNS; i++) await queue(`run${i}`, ENDLESS);
   await until("the first run sends", () => paths.length > 0);

@@ -16,7 +16,7 @@ describe("the table of benchmarks", () => {
   });
 
   it("has a test file for each group of small runs", () => {
-    const files = globSync("test/bench/*.{system,nightly}.test.ts", { cwd: ROOT });
+    const files = globSync("test/bench/*.nightly.test.ts", { cwd: ROOT });
     const groups = files.map((file) => /SMALL_RUNS\.(\w+)/.exec(read(file))?.[1]);
     assert.deepEqual(new Set(groups), new Set(Object.keys(SMALL_RUNS)));
   });

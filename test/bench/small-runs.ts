@@ -61,7 +61,7 @@ export const SMALL_RUNS = {
     "libraries --only ws-connect": "ws-connect: # µs of CPU each, and # with the library",
   },
   jmeter: { jmeter: "# x JMeter" },
-  /** The nightly suite runs the rows that the others leave out. */
+  /** These are the rows that the others leave out. */
   rows: {
     "limit --only tls": "tls: # (#–#) requests per CPU-second",
     "baseline --only flow,script,site-visit": "site-visit # (#–#) x the baseline's",

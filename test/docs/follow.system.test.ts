@@ -183,10 +183,17 @@ const NEEDS = {
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
 
+const FOLLOWED = MANUAL.filter((file) => {
+  const [command, output] = openingBlocksOf(file);
+  return command?.language === "sh" && command.isRun && output?.language === "text";
+});
+
+it("no page that is named here has lost its opening command", () => {
+  for (const name of [...USUAL_PAGES, ...Object.keys(CHECKS)]) assert.ok(FOLLOWED.includes(`docs/${name}.md`), name);
+});
+
 describe("the manual", () => {
-  for (const file of MANUAL) {
-    const [command, output] = openingBlocksOf(file);
-    if (command?.language !== "sh" || !command.isRun || output?.language !== "text") continue;
+  for (const file of FOLLOWED) {
     const name = file.slice("docs/".length, -".md".length);
     if (!USUAL_PAGES.includes(name) && !IS_NIGHTLY) continue;
     it(`${file} works as it is written`, NEEDS[name] ?? {}, (t) => (CHECKS[name] ?? follow)(t, name));

@@ -10,6 +10,7 @@ import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { element, group, http, jmx, timer } from "../support/jmx.ts";
+import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
@@ -92,7 +93,9 @@ for (const [name, contentOf, expected, flags, ownCommand, needs = {}] of [
   ["plan.jmx", jmeter, { ...BOTH, "/setup": 1, "/steps": 6, "/paced": 30 }, HOME, ["jmeter", "-n", "-t"], JMETER],
 ])
   describe(`--factor 3 and --label with ${name}`, needs, () => {
-    for (const way of ["alone", "on a swarm", ...(ownCommand ? ["under the tool's command"] : [])])
+    for (const way of IS_NIGHTLY
+      ? ["alone", "on a swarm", ...(ownCommand ? ["under the tool's command"] : [])]
+      : ["on a swarm"])
       it(way, async () => {
         await using target = await startTarget();
         const [file, json] = [join(folder, name), join(folder, "summary.json")];
@@ -143,7 +146,7 @@ it("an upload takes both flags, and a later scale multiplies the published load"
   assert.equal((await loadswarm("stop", run, "--to", agents[0].apiUrl)).code, 0);
 });
 
-it("a factor that changes the mix of Locust's classes gives a warning", LOCUST_2, async () => {
+itNightly("a factor that changes the mix of Locust's classes gives a warning", LOCUST_2, async () => {
   await using target = await startTarget();
   const file = join(folder, "weights.py");
   const other = "class Heavy(User):\n    weight = 3\n";

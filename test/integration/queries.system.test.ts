@@ -199,8 +199,8 @@ describe("queries to Prometheus", { skip: prometheusMissing ?? false }, () => {
   });
 
   it("accepts the queries of the manual", async () => {
-    const guide = readFileSync(new URL("../../docs/stop.md", import.meta.url), "utf8");
-    const queries = Array.from(guide.matchAll(/^ {4}\w+: '(.*)'$/gm), ([, query]) => query);
+    const page = readFileSync(new URL("../../docs/stop.md", import.meta.url), "utf8");
+    const queries = Array.from(page.matchAll(/^ {4}\w+: '(.*)'$/gm), ([, query]) => query);
     assert.equal(queries.length, 4);
     for (const query of queries) await prometheus.query(query);
   });

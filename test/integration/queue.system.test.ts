@@ -9,6 +9,7 @@ import { describe, it } from "node:test";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { itNightly } from "../support/nightly.ts";
 import { until } from "../support/until.ts";
 
 /** Starts a target and three agents. `paths` lists the requests in order, and one with "slow" takes three seconds. */
@@ -56,61 +57,64 @@ async function swarm(t) {
 }
 
 describe("queued runs", () => {
-  it("wait with their setup and files while all agents are replaced, and skip those that cannot run", async (t) => {
-    const { agents, add, secrets, write, planOf, cli, queue, call, startEndless, inTurn } = await swarm(t);
-    const endless = await startEndless();
-    // A small table would be a part of the plan, and no file.
-    write("rows.csv", `id\n${"row\n".repeat(200_000)}`);
-    const phases = { setup: [{ get: "/setup" }], teardown: [{ get: "/slow-teardown" }, { get: "/torn-down" }] };
-    const first = await queue(
-      planOf("first", [{ get: "/{{ id }}" }], { ...phases, data: { rows: { csv: "rows.csv" } } }),
-    );
-    assert.match(first.stderr, new RegExp(`queued behind ${endless}.*\\nwarning: run ${endless}.* has no end`));
-    const stopped = await queue(planOf("stopped", [{ get: "/stopped" }]));
-    writeFileSync(join(secrets, "token"), "abcdefgh");
-    const secret = await queue(planOf("secret", [{ get: "/secret", headers: { "x-token": "{{ secret.token }}" } }]));
-    // Its only iteration outlasts its duration, and then sends again.
-    const briefly = { executor: "constant-vus", vus: 1, duration: "1s" };
-    await queue(planOf("lingers", [{ get: "/slow" }, { get: "/lingered" }], {}, briefly));
-    const last = await queue(planOf("last", [{ get: "/last" }], { setup: [{ get: "/last-setup" }] }));
-    const { queued, state, phase } = await call(`/api/v1/runs/${last.run}`);
-    assert.deepEqual([state, phase, queued.runsAhead], ["scheduled", undefined, 5]);
-    assert.deepEqual(
-      queued.behind.slice(0, 4).map(({ run }) => run),
-      [endless, first.run, stopped.run, secret.run],
-    );
-    assert.match(
-      (await cli("status")).stdout,
-      new RegExp(`^${last.run} .* queued behind ${endless}.* and 4 more runs`, "m"),
-    );
+  itNightly(
+    "wait with their setup and files while all agents are replaced, and skip those that cannot run",
+    async (t) => {
+      const { agents, add, secrets, write, planOf, cli, queue, call, startEndless, inTurn } = await swarm(t);
+      const endless = await startEndless();
+      // A small table would be a part of the plan, and no file.
+      write("rows.csv", `id\n${"row\n".repeat(200_000)}`);
+      const phases = { setup: [{ get: "/setup" }], teardown: [{ get: "/slow-teardown" }, { get: "/torn-down" }] };
+      const first = await queue(
+        planOf("first", [{ get: "/{{ id }}" }], { ...phases, data: { rows: { csv: "rows.csv" } } }),
+      );
+      assert.match(first.stderr, new RegExp(`queued behind ${endless}.*\\nwarning: run ${endless}.* has no end`));
+      const stopped = await queue(planOf("stopped", [{ get: "/stopped" }]));
+      writeFileSync(join(secrets, "token"), "abcdefgh");
+      const secret = await queue(planOf("secret", [{ get: "/secret", headers: { "x-token": "{{ secret.token }}" } }]));
+      // Its only iteration outlasts its duration, and then sends again.
+      const briefly = { executor: "constant-vus", vus: 1, duration: "1s" };
+      await queue(planOf("lingers", [{ get: "/slow" }, { get: "/lingered" }], {}, briefly));
+      const last = await queue(planOf("last", [{ get: "/last" }], { setup: [{ get: "/last-setup" }] }));
+      const { queued, state, phase } = await call(`/api/v1/runs/${last.run}`);
+      assert.deepEqual([state, phase, queued.runsAhead], ["scheduled", undefined, 5]);
+      assert.deepEqual(
+        queued.behind.slice(0, 4).map(({ run }) => run),
+        [endless, first.run, stopped.run, secret.run],
+      );
+      assert.match(
+        (await cli("status")).stdout,
+        new RegExp(`^${last.run} .* queued behind ${endless}.* and 4 more runs`, "m"),
+      );
 
-    assert.equal((await cli("stop", stopped.run)).code, 0);
-    rmSync(join(secrets, "token"));
-    for (const name of ["d", "e", "f"]) {
-      await add(name);
-      await agents.shift().leave();
-    }
-    assert.deepEqual(inTurn(), ["/endless"]);
-    await cli("stop", endless);
-    const { code, stdout } = await cli("watch", last.run, "--json", "-");
-    assert.equal(code, 0);
-    assert.deepEqual(
-      JSON.parse(stdout).timeline.filter(({ side }) => side === "other_run"),
-      [],
-    );
-    assert.deepEqual(inTurn(), [
-      "/endless",
-      "/setup",
-      "/row",
-      "/slow-teardown",
-      "/torn-down",
-      "/slow",
-      "/lingered",
-      "/last-setup",
-      "/last",
-    ]);
-    assert.equal((await call(`/api/v1/runs/${secret.run}`)).abort.cause, "unready");
-  });
+      assert.equal((await cli("stop", stopped.run)).code, 0);
+      rmSync(join(secrets, "token"));
+      for (const name of ["d", "e", "f"]) {
+        await add(name);
+        await agents.shift().leave();
+      }
+      assert.deepEqual(inTurn(), ["/endless"]);
+      await cli("stop", endless);
+      const { code, stdout } = await cli("watch", last.run, "--json", "-");
+      assert.equal(code, 0);
+      assert.deepEqual(
+        JSON.parse(stdout).timeline.filter(({ side }) => side === "other_run"),
+        [],
+      );
+      assert.deepEqual(inTurn(), [
+        "/endless",
+        "/setup",
+        "/row",
+        "/slow-teardown",
+        "/torn-down",
+        "/slow",
+        "/lingered",
+        "/last-setup",
+        "/last",
+      ]);
+      assert.equal((await call(`/api/v1/runs/${secret.run}`)).abort.cause, "unready");
+    },
+  );
 
   it("come from a tool's command line, POST /tests, an upload and the steps of a search", async (t) => {
     const { target, write, cli, call, startEndless, inTurn } = await swarm(t);

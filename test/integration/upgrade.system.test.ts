@@ -11,6 +11,7 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newOperator } from "../../node/wire/permit.ts";
 import { temporaryFolder } from "../support/cli.ts";
+import { itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import { until } from "../support/until.ts";
@@ -159,7 +160,7 @@ describe("a rolling upgrade from the last release", { skip }, () => {
     assert.match(tooNew.log, /upgrade old-0, old-1, old-2/);
   });
 
-  it("goes on with the script of --publish, which no operator has signed", async () => {
+  itNightly("goes on with the script of --publish, which no operator has signed", async () => {
     delayMs = 500;
     const flags = ["--publish", scriptOf("own", 3000), "--min-agents", "2", "--operators", newOperator().operator];
     const agents = await startOldSwarm(2, flags);
@@ -171,7 +172,7 @@ describe("a rolling upgrade from the last release", { skip }, () => {
     assertEachOnce("own", 3000);
   });
 
-  it("does not publish the test of --publish again if this release makes another plan of it", async () => {
+  itNightly("does not publish the test of --publish again if this release makes another plan of it", async () => {
     delayMs = 0;
     write("hooks.js", "exports.note = (context, events, done) => { context.vars.cookieJar = 1; done(); };");
     const test = {

@@ -1,4 +1,4 @@
-// Runs the guide's `up --rm` on real kubelets, with the image that the Dockerfile builds. The nightly files beside this one
+// Runs the manual's `up --rm` on real kubelets, with the image that the Dockerfile builds. The nightly files beside this one
 // follow the rest of the manual.
 // Kind: real-time, because its run must keep its rate while the cluster needs both cores.
 
@@ -16,7 +16,7 @@ import { scriptOf } from "./cluster/users-files.ts";
 inCluster(() => {
   before(setUpCompany);
 
-  step("runs the guide's command for one test, exits with the test's code and leaves nothing", async () => {
+  step("runs the manual's command for one test, exits with the test's code and leaves nothing", async () => {
     // The cluster's registry already has the image, which buildah has built from the package in Docker's place.
     assert.equal(BUILD, `docker buildx build --target locust -t ${IMAGE} --push "$(npm root -g)/loadswarm"`);
     bed.write("once.js", scriptOf("once", "3s", { http_reqs: ["count<1"] }));

@@ -11,7 +11,7 @@ export const itNightly = IS_NIGHTLY ? it : () => {};
 export const describeNightly = IS_NIGHTLY ? describe : () => {};
 
 /** Returns the seeds of this suite, or those of the variable `SEEDS`. All three have the form `1-20,31`. */
-export function seedsOf(usual: string, nightly: string): number[] {
+export function seedsOf(usual: string, nightly = usual): number[] {
   const chosen = process.env["SEEDS"] || (IS_NIGHTLY ? nightly : usual);
   return chosen.split(",").flatMap((part) => {
     const [first, last = first] = part.split("-").map(Number);

@@ -8,7 +8,7 @@ import { draw, drawSubtle } from "./draw.ts";
 import { described, faultsOf } from "./judge.ts";
 import { simulate } from "./simulated.ts";
 
-for (const seed of seedsOf("1-100", "1-1000"))
+for (const seed of seedsOf("1-10", "1-1000"))
   it(`seed ${seed}`, () => {
     const run = draw(seed);
     const [summary, ...others] = simulate(run);
@@ -16,7 +16,7 @@ for (const seed of seedsOf("1-100", "1-1000"))
     for (const other of others) assert.deepEqual(other.timeline, summary.timeline, "all agents tell the same");
   });
 
-for (const seed of seedsOf("1-60", "1-600"))
+for (const seed of seedsOf("1-10", "1-600"))
   it(`subtle seed ${seed}`, () => {
     const run = drawSubtle(seed);
     const [summary] = simulate(run);

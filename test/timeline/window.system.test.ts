@@ -83,7 +83,7 @@ function draw(seed) {
   };
 }
 
-for (const seed of seedsOf("1-20", "1-500"))
+for (const seed of seedsOf("1-3", "1-500"))
   it(`seed ${seed}`, () => {
     const run = draw(seed);
     const { limit, windowS, losses, log } = run;

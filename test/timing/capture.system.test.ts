@@ -123,7 +123,7 @@ async function judgeRun(drawn, seed) {
 }
 
 describe("the times of a run agree with a packet capture", { skip }, () => {
-  const seeded = seedsOf("1-6", "1-100").map((seed) => [`seed ${seed}`, caseOf(seed), seed]);
+  const seeded = seedsOf("1-3", "1-100").map((seed) => [`seed ${seed}`, caseOf(seed), seed]);
   for (const [what, drawn, seed] of [...seeded, ["a burst of connections", burstOf(), 0]]) {
     it(`with ${what}: ${JSON.stringify({ ...drawn, vus: undefined })}`, async () => {
       let judged = await judgeRun(drawn, seed);

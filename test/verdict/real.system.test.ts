@@ -10,7 +10,7 @@ import { faultsOf } from "./judge.ts";
 import { runReally } from "./real.ts";
 
 describe("real runs with one harm or none", { concurrency: 2 }, () => {
-  for (const seed of seedsOf("1,8-10,12", "1-30")) {
+  for (const seed of seedsOf("1,8,12", "1-30")) {
     const run = draw(seed, "real");
     it(described(run), { skip: { locust: LOCUST_2, jmeter: JMETER }[run.kind]?.skip }, async () => {
       const { visits, outputs } = await runReally(run);

@@ -8,7 +8,7 @@ import { described, draw } from "./draw.ts";
 import { faultsOf } from "./judge.ts";
 import { simulate } from "./simulated.ts";
 
-for (const seed of seedsOf("1-36", "1-1000")) {
+for (const seed of seedsOf("1-12", "1-1000")) {
   const run = draw(seed, "simulated");
   it(described(run), async () => {
     const { visits, outputs } = await simulate(run);

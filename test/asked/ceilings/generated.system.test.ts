@@ -75,7 +75,7 @@ describe("generated tests under ceilings", { concurrency: 6 }, () => {
     await processes.killAll();
   });
 
-  for (const seed of seedsOf("3-5,10,11", "1-200")) {
+  for (const seed of seedsOf("3,10", "1-200")) {
     const run = draw(seed);
     it(described(run), { skip: { locust: LOCUST_2, jmeter: JMETER }[run.kind]?.skip }, async () => {
       const swarm = [run.agents, run.shape === "outlasting"];

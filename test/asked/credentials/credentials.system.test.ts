@@ -15,7 +15,7 @@ describe("marked credentials", { concurrency: 3 }, () => {
   before(() => judge.start());
   after(async () => assert.deepEqual(await judge.end(), []));
 
-  for (const seed of seedsOf("1-3,5,6,9", "1-200")) {
+  for (const seed of seedsOf("1-3", "1-200")) {
     const run = draw(seed);
     it(described(run), { skip: { locust: LOCUST_2, jmeter: JMETER }[run.kind]?.skip }, async () => {
       assert.deepEqual(await judge.faultsOf(run), []);

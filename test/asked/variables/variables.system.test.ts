@@ -11,7 +11,7 @@ describe("the user's settings decide where the load goes", { concurrency: 4 }, (
   before(() => bench.start());
   after(() => bench.end());
 
-  for (const seed of seedsOf("4-5,16,34,60,157", "1-200")) {
+  for (const seed of seedsOf("4,34,157", "1-200")) {
     const run = draw(seed);
     it(described(run), { skip: skipOf(run) }, async () => {
       const reference = await bench.withTool(run);

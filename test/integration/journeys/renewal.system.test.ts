@@ -9,6 +9,7 @@ import { after, before, beforeEach, describe, it } from "node:test";
 import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { describeNightly } from "../../support/nightly.ts";
 import { until } from "../../support/until.ts";
 
 const folder = temporaryFolder();
@@ -171,7 +172,7 @@ scenarios: [{ flow: [{ function: nothing }, { get: { url: /load, headers: { auth
   assert.match(output, /each renewal repeats the whole setup/);
 });
 
-describe("a script that seeds", () => {
+describeNightly("a script that seeds", () => {
   const seeding = () =>
     fileOf(
       "seeding.js",

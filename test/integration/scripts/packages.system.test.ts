@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { figuresByKey } from "../../../node/summary/comparing/run-figures.ts";
 import { loadswarm } from "../../support/cli.ts";
 import { lineServer, project } from "../../support/line-client.ts";
+import { itNightly } from "../../support/nightly.ts";
 import { MAIN } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 
@@ -154,51 +155,54 @@ it("judges thresholds on calls apart from HTTP and from a script's own metric, a
   assert.match(unmeasured.text, /PASSED.*not counted: what was sent to tcp:\/\/127\.0\.0\.1:\d+ outside measure/s);
 });
 
-it("keeps one connection for each VU through a join, counts what the target got, and is silent after a stop", async (t) => {
-  using server = await lineServer();
-  const startAgent = async (...flags) => {
-    const places = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--history-runs", "0"];
-    const child = spawn(process.execPath, [MAIN, "agent", ...places, "--allow-scripts", "--json", ...flags]);
-    t.after(() => child.kill("SIGKILL"));
-    child.stderr.resume();
-    return JSON.parse(String((await once(child.stdout, "data"))[0]));
-  };
-  const file = project({
-    "main.js": `import lines from "k6/x/lines"; import { sleep } from "k6";
+itNightly(
+  "keeps one connection for each VU through a join, counts what the target got, and is silent after a stop",
+  async (t) => {
+    using server = await lineServer();
+    const startAgent = async (...flags) => {
+      const places = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--history-runs", "0"];
+      const child = spawn(process.execPath, [MAIN, "agent", ...places, "--allow-scripts", "--json", ...flags]);
+      t.after(() => child.kill("SIGKILL"));
+      child.stderr.resume();
+      return JSON.parse(String((await once(child.stdout, "data"))[0]));
+    };
+    const file = project({
+      "main.js": `import lines from "k6/x/lines"; import { sleep } from "k6";
       export const options = { vus: 8, duration: "5m" };
       let isNew = true;
       export default () => { if (isNew) lines.greet(); isNew = false; lines.ask("step"); sleep(0.1); };
       export function teardown() { lines.say("teardown"); sleep(1); lines.say("end"); }`,
-    "package.json": { loadswarm: { extensions: { "k6/x/lines": "./lines.ts" } } },
-    "lines.ts": `import { Client } from "line-client"; import { blockOn, measure } from "loadswarm/script";
+      "package.json": { loadswarm: { extensions: { "k6/x/lines": "./lines.ts" } } },
+      "lines.ts": `import { Client } from "line-client"; import { blockOn, measure } from "loadswarm/script";
       const client = new Client(${server.port});
       export default {
         greet() { client.beat(20); blockOn(client.ask("hello")); },
         ask: (text: string) => blockOn(measure("ask", () => client.ask(text))),
         say: (text: string) => blockOn(client.ask(text)),
       };`,
-  });
-  const first = await startAgent();
-  const json = join(dirname(file), "summary.json");
-  const running = loadswarm("run", file, "--to", first.api, "--json", json);
-  await until("all VUs have begun", () => server.count("hello") === 8, 60_000);
-  await startAgent("--join", first.listen);
-  await until("a VU has moved", () => server.count("hello") > 8, 60_000);
-  await sleep(1000);
-  await until("each VU has one connection", () => server.open.size === 8);
-  const exposed = await (await fetch(`${first.api}/metrics`)).text();
-  assert.match(exposed, /^loadswarm_operations_total\{.*protocol="call",method="ask".*\} [1-9]/m);
-  await loadswarm("stop", "--all", "--to", first.api);
-  const { stdout, stderr } = await running;
-  assert.deepEqual(server.lines.slice(-2), ["teardown", "end"], stdout + stderr);
-  const { requests } = JSON.parse(readFileSync(json, "utf8"));
-  const steps = server.count("step");
-  assert.ok(
-    requests.total <= steps && steps <= requests.total + requests.unanswered,
-    JSON.stringify([steps, requests]),
-  );
-  await until("no connection is left", () => server.open.size === 0);
-});
+    });
+    const first = await startAgent();
+    const json = join(dirname(file), "summary.json");
+    const running = loadswarm("run", file, "--to", first.api, "--json", json);
+    await until("all VUs have begun", () => server.count("hello") === 8, 60_000);
+    await startAgent("--join", first.listen);
+    await until("a VU has moved", () => server.count("hello") > 8, 60_000);
+    await sleep(1000);
+    await until("each VU has one connection", () => server.open.size === 8);
+    const exposed = await (await fetch(`${first.api}/metrics`)).text();
+    assert.match(exposed, /^loadswarm_operations_total\{.*protocol="call",method="ask".*\} [1-9]/m);
+    await loadswarm("stop", "--all", "--to", first.api);
+    const { stdout, stderr } = await running;
+    assert.deepEqual(server.lines.slice(-2), ["teardown", "end"], stdout + stderr);
+    const { requests } = JSON.parse(readFileSync(json, "utf8"));
+    const steps = server.count("step");
+    assert.ok(
+      requests.total <= steps && steps <= requests.total + requests.unanswered,
+      JSON.stringify([steps, requests]),
+    );
+    await until("no connection is left", () => server.open.size === 0);
+  },
+);
 
 for (const [tool, write] of Object.entries(TOOLS))
   it(`counts each request of a package once in ${tool}, in the totals and beside its call`, async (t) => {

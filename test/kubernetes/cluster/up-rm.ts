@@ -1,4 +1,4 @@
-// Takes the guide's commands for one test on a cluster, as a user types them who has only the role admin in a company's namespace.
+// Takes the manual's commands for one test on a cluster, as a user types them who has only the role admin in a company's namespace.
 
 import { read } from "../../conventions/repository.ts";
 import { blockAfter } from "./manual.ts";

@@ -14,7 +14,7 @@ import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 import { seedsOf } from "../../support/nightly.ts";
 
-const SEEDS = seedsOf("1-6", "1-100");
+const SEEDS = seedsOf("1-2", "1-100");
 
 describe("random histories violate no guarantee", () => {
   for (const kind of KINDS) {

@@ -6,7 +6,7 @@ import { replay, runTrial } from "../../../sim/histories/trial.ts";
 import { seedsOf } from "../../support/nightly.ts";
 
 it("queued runs take turns under faults and wrong clocks", () => {
-  const trials = seedsOf("1-1000", "1-1000").map((seed) => ({ kind: "queue", seed, without: [] }));
+  const trials = seedsOf("1-1000").map((seed) => ({ kind: "queue", seed, without: [] }));
   const failures = trials.flatMap((trial) =>
     runTrial(trial).findings.map(({ guarantee, detail }) => `${guarantee}: ${detail}; ${replay(trial)}`),
   );

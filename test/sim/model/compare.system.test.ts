@@ -28,11 +28,11 @@ function checked(change: Partial<Trial>) {
   return result;
 }
 
-for (const seed of seedsOf("1-30", "1-1000")) it(`seed ${seed}`, () => void checked(trialOf(seed)));
+for (const seed of seedsOf("1-10", "1-1000")) it(`seed ${seed}`, () => void checked(trialOf(seed)));
 
 describe("pauses beside a target that is fast, slow or hangs", () => {
   // In the single seeds, VUs move or an agent is removed while arrivals wait.
-  for (const seed of seedsOf("1-30,297,647,971,1801,1922", "1-1000,1801,1922"))
+  for (const seed of seedsOf("1-10,297,647,971,1801,1922", "1-1000,1801,1922"))
     it(`seed ${seed}`, () => void checked(pausesAndTargetOf(seed)));
 });
 
@@ -95,7 +95,7 @@ describe("a short pause loses nothing and adds only its own arrivals to a second
     );
   }
 
-  for (const seed of seedsOf("1-30", "1-1000")) it(`seed ${seed}`, () => assertWhole(shortPauseOf(seed)));
+  for (const seed of seedsOf("1-10", "1-1000")) it(`seed ${seed}`, () => assertWhole(shortPauseOf(seed)));
 
   it("if connections move to agents that join as the run ends", () => {
     const events = [pause(5125, 571), ...[6020, 6515, 6580].map((atMs) => ({ atMs, kind: "join" }) as const)];

@@ -16,14 +16,14 @@ function check(trial) {
 
 // In seed 104, an agent comes back with iterations of a predecessor just as the dependent starts. In seed 852, a
 // higher rate becomes known after it has begun, and moves numbers that one thread has sent to another thread.
-for (const seed of seedsOf("1-30,104,852", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
+for (const seed of seedsOf("1-10,104,852", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
 
-for (const seed of seedsOf("1-15", "1-300"))
+for (const seed of seedsOf("1-5", "1-300"))
   it(`seed ${seed}, with a fault just when a start is set`, () => check(aimedTrialOf(seed)));
 
-for (const seed of seedsOf("1-6", "1-50"))
+for (const seed of seedsOf("1-2", "1-50"))
   it(`seed ${seed}, with a leaver that still runs the predecessor`, () => check(leaverTrialOf(seed)));
 
 // In seed 555, a renewal passes on an agent that is cut off, while it has iterations with the old token.
-for (const seed of seedsOf("1-25,555", "1-1000"))
+for (const seed of seedsOf("1-10,555", "1-1000"))
   it(`seed ${seed}, with tokens that expire`, () => check(loginTrialOf(seed)));

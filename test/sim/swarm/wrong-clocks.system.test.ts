@@ -48,7 +48,7 @@ function publish(world, name, seconds) {
   };
 }
 
-for (const seed of seedsOf("1-4", "1-100"))
+for (const seed of seedsOf("1-2", "1-100"))
   describe(`with seed ${seed}`, () => {
     const random = new Random(seed);
     const size = 3 + Math.floor(random.between(0, 28));
@@ -155,7 +155,7 @@ for (const [size, skewMs] of [
   [4, 60_000],
 ])
   it(`${size} agents that start together with clocks up to ${skewMs} ms off form one swarm within 5 s`, () => {
-    for (const seed of seedsOf("1-40", "1-300")) {
+    for (const seed of seedsOf("1-10", "1-300")) {
       const world = new World(seed, { skewMs, driftPpm: 50 });
       for (let i = 0; i < size; i++) {
         world.join();

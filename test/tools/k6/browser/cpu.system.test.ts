@@ -11,6 +11,7 @@ import { it } from "node:test";
 import { WITHOUT_CHROMIUM as skip } from "../../../support/browser.ts";
 import { loadswarmIn, temporaryFolder } from "../../../support/cli.ts";
 import { measure } from "../../../support/measure.ts";
+import { itNightly } from "../../../support/nightly.ts";
 
 /** The page computes a fixed amount, so it takes longer when it has to share a core. */
 const PAGE = "<script>for (let i = 0, x = 0; i < 2e8; i++) x = (x * 31 + i) | 0</script><h1>Shop</h1>";
@@ -46,7 +47,7 @@ it("passes a browser that has enough CPU, and has the vitals of its page over ti
 
 const vus = 5 * availableParallelism();
 
-it(
+itNightly(
   "makes a run with five busy VUs for each core INCOMPLETE",
   { skip: skip || (vus > 40 && "too many cores") },
   async (t) => {

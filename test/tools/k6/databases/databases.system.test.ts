@@ -6,7 +6,7 @@ import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { PRIVATE_FOLDERS } from "../../../support/cli.ts";
 import { freePort } from "../../../support/free-port.ts";
-import { seedsOf } from "../../../support/nightly.ts";
+import { itNightly, seedsOf } from "../../../support/nightly.ts";
 import { Random } from "../../../support/random.ts";
 import { LOGIN } from "../../../support/servers/broker-process.ts";
 import { DATABASES, MariaDb, Postgres } from "../../../support/servers/databases.ts";
@@ -24,7 +24,7 @@ describe("k6's extensions for databases", DATABASES, () => {
   after(() => Promise.all([pg, maria, store].map((server) => server?.stop())));
   const redisUrl = (url = store.url) => url.replace("//", `//${LOGIN.username}:${LOGIN.password}@`);
 
-  it("the servers' counts equal the summary's through a join and a leave", async (t) => {
+  itNightly("the servers' counts equal the summary's through a join and a leave", async (t) => {
     pg.query("CREATE TABLE orders (n int, zone text, is_tls bool)");
     maria.query("CREATE TABLE shop.orders (n int)");
     const agents = new AgentProcesses();
@@ -291,21 +291,23 @@ describe("k6's extensions for databases", DATABASES, () => {
     assert.match(output, /refused the name/);
   });
 
-  it("an interruption, the end of a run and a timeout of teardown or of a statement cancel the work on the servers", async () => {
-    const scenarios = { judge: { executor: "shared-iterations", exec: "judge" } };
-    for (const exec of ["thrown", "ended"])
-      for (const WORK of "012") scenarios[exec + WORK] = { executor: "per-vu-iterations", exec, env: { WORK } };
-    const work = () =>
-      [
-        pg.query("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"),
-        maria.query("SELECT count(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT n FROM locked%'"),
-        /blocked_clients:(\d+)/.exec(store.call("INFO", "clients"))[1],
-      ].join();
-    maria.query("CREATE TABLE shop.locked (n int); INSERT INTO shop.locked VALUES (1)");
-    // A prepared transaction keeps its lock without a connection.
-    maria.query("XA START 'a'; UPDATE shop.locked SET n = 2; XA END 'a'; XA PREPARE 'a'");
-    const running = run(
-      `export const options = { teardownTimeout: "2s", scenarios: ${JSON.stringify(scenarios)} };
+  itNightly(
+    "an interruption, the end of a run and a timeout of teardown or of a statement cancel the work on the servers",
+    async () => {
+      const scenarios = { judge: { executor: "shared-iterations", exec: "judge" } };
+      for (const exec of ["thrown", "ended"])
+        for (const WORK of "012") scenarios[exec + WORK] = { executor: "per-vu-iterations", exec, env: { WORK } };
+      const work = () =>
+        [
+          pg.query("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"),
+          maria.query("SELECT count(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT n FROM locked%'"),
+          /blocked_clients:(\d+)/.exec(store.call("INFO", "clients"))[1],
+        ].join();
+      maria.query("CREATE TABLE shop.locked (n int); INSERT INTO shop.locked VALUES (1)");
+      // A prepared transaction keeps its lock without a connection.
+      maria.query("XA START 'a'; UPDATE shop.locked SET n = 2; XA END 'a'; XA PREPARE 'a'");
+      const running = run(
+        `export const options = { teardownTimeout: "2s", scenarios: ${JSON.stringify(scenarios)} };
       const first = sql.open(postgres, "${pg.url}");
       const second = sql.open(mysql, "${maria.dataSourceName}?innodb_lock_wait_timeout=600");
       const third = new redis.Client("${redisUrl()}?read_timeout=0");
@@ -329,25 +331,28 @@ describe("k6's extensions for databases", DATABASES, () => {
         errorOf(() => second.query("SELECT 1") && second.queryWithTimeout("100ms", LOCK));
         first.query(SLEEP);
       }`,
-      [],
-      108,
-    );
-    const reaches = (what, counts) => Promise.race([running, until(what, () => work() === counts)]);
-    await reaches("the first VUs are waiting", "1,1,1");
-    store.call("SET", "throw", "1");
-    await reaches("the iterations that an exception has interrupted have left no work", "0,0,0");
-    store.call("SET", "second", "1");
-    await reaches("the next VUs are waiting", "1,1,1");
-    store.call("SET", "abort", "1");
-    assert.match((await running).output, /teardown timed out/);
-    await until("the run has left no work", () => work() === "0,0,0", 10_000);
-    maria.query("XA ROLLBACK 'a'");
-  });
+        [],
+        108,
+      );
+      const reaches = (what, counts) => Promise.race([running, until(what, () => work() === counts)]);
+      await reaches("the first VUs are waiting", "1,1,1");
+      store.call("SET", "throw", "1");
+      await reaches("the iterations that an exception has interrupted have left no work", "0,0,0");
+      store.call("SET", "second", "1");
+      await reaches("the next VUs are waiting", "1,1,1");
+      store.call("SET", "abort", "1");
+      assert.match((await running).output, /teardown timed out/);
+      await until("the run has left no work", () => work() === "0,0,0", 10_000);
+      maria.query("XA ROLLBACK 'a'");
+    },
+  );
 
-  it("the calls at a server that hangs or a connection that is killed fail, and the next ones work", async (t) => {
-    const signals = await Redis.start();
-    t.after(() => signals.stop());
-    const running = run(`
+  itNightly(
+    "the calls at a server that hangs or a connection that is killed fail, and the next ones work",
+    async (t) => {
+      const signals = await Redis.start();
+      t.after(() => signals.stop());
+      const running = run(`
       const second = sql.open(mysql, "${maria.dataSourceName}?readTimeout=1s");
       const third = new redis.Client("${redisUrl()}?read_timeout=1");
       const signals = new redis.Client("${redisUrl(signals.url)}?read_timeout=0");
@@ -361,14 +366,23 @@ describe("k6's extensions for databases", DATABASES, () => {
         while ((await third.sendCommand("CLIENT", "KILL", "TYPE", "normal")) === 0) sleep(0.01);
         console.log("result " + JSON.stringify([...outcomes, await waiting, await both()]));
       }`);
-    for (const step of ["freeze", "thaw"]) {
-      await Promise.race([running, until(step, () => signals.call("EXISTS", step) === "1")]);
-      await Promise.all([maria[step](), store[step]()]);
-      signals.call("RPUSH", "go", "1");
-    }
-    const works = ["ok", "OK"];
-    const late = `dial tcp ${/\((.*)\)/.exec(maria.dataSourceName)[1]}: i/o timeout`;
-    const killed = "Error 1927 (70100): Connection was killed";
-    assert.deepEqual((await running).result, [["invalid connection", true], late, works, killed, works, "EOF", works]);
-  });
+      for (const step of ["freeze", "thaw"]) {
+        await Promise.race([running, until(step, () => signals.call("EXISTS", step) === "1")]);
+        await Promise.all([maria[step](), store[step]()]);
+        signals.call("RPUSH", "go", "1");
+      }
+      const works = ["ok", "OK"];
+      const late = `dial tcp ${/\((.*)\)/.exec(maria.dataSourceName)[1]}: i/o timeout`;
+      const killed = "Error 1927 (70100): Connection was killed";
+      assert.deepEqual((await running).result, [
+        ["invalid connection", true],
+        late,
+        works,
+        killed,
+        works,
+        "EOF",
+        works,
+      ]);
+    },
+  );
 });

@@ -19,7 +19,7 @@ import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./lo
 const hasMovesIn = (seed: number) => (seed - 1) % 8 < 4;
 /** Seeds run in fours, but in pairs with moves. A joiner that starts four sandboxes would starve the others on two cores. */
 const BATCHES = Map.groupBy(
-  seedsOf("2,4,30", "1-48"),
+  seedsOf("2,4", "1-48"),
   (seed) => `${Math.floor((seed - 1) / 4)} ${hasMovesIn(seed) && seed % 2}`,
 );
 const recorded = new Recorded(import.meta.filename);

@@ -64,6 +64,6 @@ function compare(name: string) {
 }
 
 describe("a script does what it does under k6", { concurrency: 3 }, () => {
-  // .ci/run has time for every other script.
-  for (const name of NAMES.filter((_, i) => IS_NIGHTLY || i % 2 === 0)) compare(name);
+  // .ci/run has time for every fourth script.
+  for (const name of NAMES.filter((_, i) => IS_NIGHTLY || i % 4 === 0)) compare(name);
 });

@@ -122,14 +122,14 @@ def clean_up(environment, **_):
     assert.match(stderr, /own AWS_SECRET_ACCESS_KEY may be a secret/);
   });
 
-  it("gives up after --expect-workers-max-wait with Locust's exit code", async () => {
+  itNightly("gives up after --expect-workers-max-wait with Locust's exit code", async () => {
     const line = locust(`listens.py --expect-workers 4 --expect-workers-max-wait 1 ${to}`);
     const { result, stderr } = await outcome(ours, line);
     assert.deepEqual(result, { code: 1, received: [] }, stderr);
     assert.match(stderr, /Gave up waiting for workers to connect: 3 of 4/);
   });
 
-  it("names what a task lacks, takes it with thousands of files, and returns what the tasks write", async () => {
+  itNightly("names what a task lacks, takes it with thousands of files, and returns what the tasks write", async () => {
     using target = await startTarget();
     const cwd = folderWith({ "data/0.txt": "", tokens: "old", "late.py": LATE_NAMES });
     for (let i = 1; i < 1000; i++) await writeFile(join(cwd, `data/${i}.txt`), `text${i}`);

@@ -136,12 +136,15 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.deepEqual([code, received], [0, Array(6).fill("GET /6")], output);
   });
 
-  it("runs a file of pytest functions, and takes nothing that pytest searches for as a missing file", async () => {
-    const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
-    assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
-  });
+  itNightly(
+    "runs a file of pytest functions, and takes nothing that pytest searches for as a missing file",
+    async () => {
+      const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
+      assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
+    },
+  );
 
-  it("a Job brings the packages that fit into its ConfigMap, and is refused for one that does not", async () => {
+  itNightly("a Job brings the packages that fit into its ConfigMap, and is refused for one that does not", async () => {
     using target = await startTarget();
     const agent = pod("a", to.slice("--to ".length));
     agent.object.spec.containers[0].ports.push({ name: "api" });

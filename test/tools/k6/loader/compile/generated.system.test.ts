@@ -7,7 +7,7 @@ import { Random } from "../../../../support/random.ts";
 import { compile, run, runPlainly, scriptOf } from "./harness.ts";
 import { generateBody } from "./shape-generator.ts";
 
-const SEEDS = seedsOf("1-120", "1-1000");
+const SEEDS = seedsOf("1-30", "1-1000");
 /** A few replayed seeds need not have every shape. */
 const IS_SAMPLE = SEEDS.length >= 100;
 

@@ -20,7 +20,7 @@ import { drawForTool } from "./tools.ts";
 const missing = netnsMissing() ?? nftMissing() ?? nginxMissing;
 
 describe("real runs with planted causes", { concurrency: 2, skip: !process.env["CI"] && missing }, () => {
-  for (const seed of seedsOf("3,6", "1-30")) {
+  for (const seed of seedsOf("1-30")) {
     const { tool, causes } = drawForTool(seed).run;
     const planted = causes.map(({ what }) => what).join(" and ") || "healthy";
     it(`seed ${seed}: ${tool}, ${planted}`, { skip: { locust: LOCUST_2, jmeter: JMETER }[tool]?.skip }, async () => {

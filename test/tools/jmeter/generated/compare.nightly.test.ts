@@ -11,7 +11,7 @@ import { Runs } from "./runs.ts";
 
 const SEEDS_PER_PLAN = 12;
 const MAX_JMETER_TRIES = 12;
-const PLANS = Map.groupBy(seedsOf("1-12", "1-60"), (_, i) => Math.floor(i / SEEDS_PER_PLAN));
+const PLANS = Map.groupBy(seedsOf("1-60"), (_, i) => Math.floor(i / SEEDS_PER_PLAN));
 
 /** The columns that depend on time or on the port are left out. So is the URL, as any thread may get any row. */
 const VARYING = ["time", "latency", "connect_time", "idle_time", "thread_counts", "url", "sent_bytes", "bytes"];
