@@ -1,7 +1,7 @@
 // Builds `loadswarm.failures/1`, which `loadswarm failures --json` writes: a run's failures with their exchanges.
 
 import type { Exchanges, FailureReport } from "../common/exchange-schema.ts";
-import type { Example, Summary } from "../core/summary-type.ts";
+import type { Example, Failure, Summary } from "../core/summary-type.ts";
 import { causeOf, timesText } from "./failures.ts";
 import { selectFailures } from "./selection.ts";
 
@@ -14,10 +14,16 @@ export function failureReportOf(summary: Summary, exchanges: Exchanges | string)
     plan,
     state,
     startedAt,
-    ...(failures && { failures: [...selectFailures(summary, Infinity).shown] }),
+    ...(failures && { failures: withRequestsFirst(selectFailures(summary, Infinity).shown) }),
     ...(slowestRequests && { slowestRequests }),
     ...(typeof exchanges === "string" ? { exchanges: {}, whyNoExchanges: exchanges } : { exchanges }),
   };
+}
+
+/** An exception often only follows from a failed request, and the request is what the reader has come for. */
+function withRequestsFirst(failures: readonly Failure[]): Failure[] {
+  const lacksRequest = ({ examples = [] }: Failure): number => Number(examples.every(({ url }) => url === undefined));
+  return failures.toSorted((a, b) => lacksRequest(a) - lacksRequest(b));
 }
 
 /** Returns every example once, with a few words on why it was kept. Those of failures come first. */
