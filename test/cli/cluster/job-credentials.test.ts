@@ -27,6 +27,11 @@ test("a file is kept out of the ConfigMap only if it certainly has a credential"
     ["a.py", `os.environ.get("TOKEN", "${TOKEN}")`, true],
     ["a.js", "post('/login', {user:'admin',password:'Mksunshine'})", true],
     ["users.csv", "user,password\nann,password\n", true],
+    ...["client.p12", "client.PFX", "trust.jks", "a.keystore"].map((path) => [path, "0", true]),
+    ["a.js", "// The login is in client.p12", false],
+    ["key.pem", `-----BEGIN PRIVATE KEY-----\n${"M".repeat(20)}`, true],
+    ["key.pem", "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED", true],
+    ["a.js", "text.startsWith('-----BEGIN PRIVATE KEY-----')", false],
   ]) {
     const found = filesWithCredentials(new Map([[path, Buffer.from(text)]]), { plan: {}, blobs: new Map() });
     assert.deepEqual(found, isRefused ? [path] : [], text);
