@@ -181,6 +181,16 @@ for (const [name, change, topic, claim = undefined, code = 0, word = WORDS[code]
     assert.equal(judged({ ...change, state: "stopped" }).outcome.exitCode, 105, "a stop comes first");
   });
 
+test("a small run may miss a little more than 1 % for a stall, but not for a lost agent", () => {
+  const ofIterations = (lost) => ({ iterations: { ...iterations(), scheduled: 100, started: 100 - lost, lost } });
+  const ofVuTime = (lostSeconds) => ({ vuTime: { plannedSeconds: 100, lostSeconds } });
+  for (const losing of [ofIterations, ofVuTime]) {
+    const codeOf = (amount, lost) =>
+      judged({ ...losing(amount), agents: { planned: 3, reported: 3, lost, coverage: 1 } }).outcome.exitCode;
+    assert.deepEqual([codeOf(4, 0), codeOf(5, 0), codeOf(1, 1), codeOf(2, 1)], [0, 111, 0, 111], losing.name);
+  }
+});
+
 test("a starved browser explains a crossed threshold on its times, and no other", () => {
   const [paint, failures] = [crossed("browser_web_vital_lcp{name:a}", "p(75)<9"), crossed("checks", "rate==1")];
   const codesOf = (iterations, ...thresholds) => {

@@ -66,7 +66,7 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ],
   ["one of ten iterations was late", { iterations: { ...dropped({ late: 1 }), scheduled: 10 } }, 0],
   ["more than a fifth of ten iterations were late", { iterations: { ...dropped({ late: 3 }), scheduled: 10 } }, 111],
-  ["one of ten iterations was lost with its agent", { iterations: { ...dropped({}), scheduled: 10, lost: 1 } }, 0],
+  ["one of ten iterations was lost with its agent", { iterations: { ...dropped({}), scheduled: 10, lost: 1 } }, 111],
   ["the only iteration was late", { iterations: { ...dropped({ late: 1 }), scheduled: 1 } }, 111],
   [
     "a bottleneck generator dropped one of 10,000 iterations",
@@ -103,7 +103,7 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
     { vuTime: { plannedSeconds: 1000, lostSeconds: 10.5 } },
     111,
   ],
-  ["a very short run lost half a VU-second", { vuTime: { plannedSeconds: 4, lostSeconds: 0.5 } }, 0],
+  ["a very short run lost half a VU-second with its agent", { vuTime: { plannedSeconds: 4, lostSeconds: 0.5 } }, 111],
   ["a very short run lost half of its VU time", { vuTime: { plannedSeconds: 4, lostSeconds: 2 } }, 111],
   ["an agent refused the target, although nothing is missing", { refusals: REFUSALS }, 111],
   ["a refusal takes precedence over a failed threshold", { refusals: REFUSALS, thresholds: BROKEN }, 111],

@@ -32,6 +32,7 @@ export async function runReally(run) {
   const { visits, load } = loadOf(run);
   const agents = run.isOnSwarm ? await startAgents(run, stack) : [];
   const target = new Target(run);
+  stack.defer(() => (target.isOver = true));
   const served = await listen(stack, answering(run, target, agents));
   const url = name === "refused" ? `http://127.0.0.1:${await freePort()}` : served;
   const key = name === "wrong key" ? "wrong" : KEY;
@@ -112,7 +113,7 @@ function answering({ harm, odd }, target, agents) {
     // The rest of this time is for the batches in which Locust and JMeter report.
     if (odd.includes("warm-up")) await sleep(WARM_UP_MS + 500);
     if (odd.includes("faltering renewal"))
-      await until("a renewal has succeeded", () => target.countOf("/login") >= 4, 100_000);
+      await until("a renewal has succeeded", () => target.isOver || target.countOf("/login") >= 4, 100_000);
   }
   let ready;
   target.isHarming = true;

@@ -13,6 +13,8 @@ export class Target {
   isHarming = false;
   /** A target that is warming up fails every request for an order. */
   isCold = false;
+  /** The run has ended, so no answer needs to wait any more. */
+  isOver = false;
   #run;
   #counts = new Map();
 

@@ -221,6 +221,11 @@ export function unreachedRequests(summary: Summary): Reason[] {
   return [{ text: `${brief}; see "${all[0]!.kind}" in the list of errors`, brief }];
 }
 
+/** `isTooMuch` lets a small run miss a little more, for a brief stall. The loss of an agent is no such stall. */
+function wentWithAgent({ agents }: Summary, lost: number, planned: number): boolean {
+  return agents.lost > 0 && lost > MAX_MISSED_FRACTION * planned;
+}
+
 function missedIterations(summary: Summary): Reason[] {
   const { iterations, generator } = summary;
   const { scheduled, lost } = iterations;
@@ -228,7 +233,8 @@ function missedIterations(summary: Summary): Reason[] {
   const missed = dropped + lost;
   const isBottleneck =
     generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
-  if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
+  if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION) && !wentWithAgent(summary, lost, scheduled))
+    return [];
   const share = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)})`;
   const reason = `${share} were dropped or lost by the generator`;
   if (summary.refusals?.length) return unsent(missed / scheduled, reason);
@@ -253,7 +259,11 @@ function lostVuTime(summary: Summary): Reason[] {
   const { vuTime, refusals, failedIterations, failures = [], agents } = summary;
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
-  if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
+  if (
+    !isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION) &&
+    !wentWithAgent(summary, lostSeconds, plannedSeconds)
+  )
+    return [];
   const fraction = lostSeconds / plannedSeconds;
   const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(fraction)})`;
   const crashes = failures.filter(({ kind }) => kind === PROCESS_CRASH);

@@ -79,7 +79,9 @@ function allowedCodes({ iterations, vuTime }: Summary, missing: number, isExcuse
   const byPlan = (dropped.max_vus ?? 0) + (dropped.max_duration ?? 0);
   if (missing - byPlan - (started - iterations.completed) > Math.max(4, 0.01 * scheduled)) return [111];
   // The target may have received what a lost agent never reported, and a few drops can fail a saturated generator.
-  return scheduled - started - byPlan > 4 || vuTime !== undefined ? [0, 111] : [0];
+  return scheduled - started - byPlan > 4 || iterations.lost > 0.01 * scheduled || vuTime !== undefined
+    ? [0, 111]
+    : [0];
 }
 
 export function describeSeen({ numbers, code, summary, machineStallMs }: Seen): string {
