@@ -22,7 +22,8 @@ import { measure } from "../support/measure.ts";
 import { Netns } from "../support/netns.ts";
 import { longestStallMs } from "../support/stall-detector.ts";
 
-const MAX_BYTES = 250e6;
+/** This includes 12 MB of playwright-core, because all targets of the Dockerfile have the same program. */
+const MAX_BYTES = 265e6;
 const RATE = 200;
 const SECONDS = 12;
 const STOP_AT_S = 6;
