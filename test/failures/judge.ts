@@ -7,6 +7,9 @@ import { FILE, lineOf } from "./simulated.ts";
 /** The clocks of the simulated agents differ a little. */
 const MAX_CLOCK_ERROR_MS = 100;
 
+/** The summary draws this line at 1.5, by its own estimate of the requests. */
+const MAX_TWIN_RATIO = 1.6;
+
 const isPlantedFailure = ({ name, status }) => name === "order" && (status === 200 || status === 401);
 
 export function judge(run, { log, ids, replies }) {
@@ -23,7 +26,7 @@ export function judge(run, { log, ids, replies }) {
     // What a crashed agent did in its last moments is in no report.
     if (!run.crashes) assertNear(failure.firstAt, own[0]);
     if (!run.crashes) assertNear(failure.lastAt, own.at(-1));
-    checkCommon(run, ids, failure, own);
+    checkCommon(run, ids, failure, own, log);
   }
   assert.equal(summary.failures.some(isPlantedFailure), run.cause !== "none");
   const slowest = summary.slowestRequests.map(lineFor);
@@ -62,7 +65,7 @@ function checkedLine(run, ids, { id: _id, name: _name, at, durationMs, ...exampl
 }
 
 /** The planted cause must be named if the log leaves no doubt, and nothing else may be. */
-function checkCommon(run, ids, failure, own) {
+function checkCommon(run, ids, failure, own, log) {
   const { count, ...named } = failure.common ?? {};
   const planted = {
     row: { file: FILE, line: lineOf(run.bad) },
@@ -73,6 +76,11 @@ function checkCommon(run, ids, failure, own) {
   if (!isPlantedFailure(failure)) return assert.deepEqual(named, {}, `${failure.name} ${failure.status} has no cause`);
   const isDoubtful = own.length < (run.cause === "row" ? 6 : 20);
   if (isDoubtful && failure.common === undefined) return;
+  // With kept connections, an agent and an instance can have the same failures and nearly the same requests.
+  const requestsWith = (kind) => log.filter((line) => line[kind] === own[0][kind]).length;
+  const twin = { agent: "instance", instance: "agent" }[run.cause];
+  const hasTwin = run.isSticky && own.every((line) => line[twin] === own[0][twin]);
+  if (hasTwin && requestsWith(twin) < MAX_TWIN_RATIO * requestsWith(run.cause)) delete named[twin];
   assert.deepEqual(named, { [run.cause]: planted[run.cause] }, `${own.length} failures have a cause`);
   assert.equal(count, own.length);
 }

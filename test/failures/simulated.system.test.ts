@@ -7,7 +7,7 @@ import { draw } from "./draw.ts";
 import { judge } from "./judge.ts";
 import { simulate } from "./simulated.ts";
 
-for (const seed of seedsOf("1-30", "1-2000")) {
+for (const seed of seedsOf("1-30,621,746", "1-2000")) {
   const run = draw(seed);
   it(`seed ${seed}: ${run.cause}`, (t) => {
     t.diagnostic(JSON.stringify(run));

@@ -74,8 +74,13 @@ export class CommonFinder {
       .filter((tally) => tally.count >= NEARLY_ALL * count)
       .map((tally) => ({ ...tally, share: Math.max(tally.share, this.#shareOf(tally, cause)) }))
       .filter((tally) => chanceOf(Math.min(count, spread.iterations), tally.count / count, tally.share) < MAX_CHANCE);
-    const least = Math.min(...unlikely.map(({ share }) => share));
-    const named = unlikely.filter(({ share }) => share < MAX_RATIO * least).sort((a, b) => b.share - a.share);
+    // A thread knows only an instance's part of its own requests. Beside an agent or a zone, the swarm's figure must count.
+    const hasPlace = unlikely.some(({ kind }) => kind === "agent" || kind === "zone");
+    const ranked = unlikely.map((one) =>
+      hasPlace && one.kind === "instance" ? { ...one, share: Math.min(one.share, this.#shareOf(one, cause)) } : one,
+    );
+    const least = Math.min(...ranked.map(({ share }) => share));
+    const named = ranked.filter(({ share }) => share < MAX_RATIO * least).sort((a, b) => b.share - a.share);
     if (named.length === 0) return null;
     const { agent, zone, instance, row, vu } = Object.fromEntries(named.map((tally) => [tally.kind, tally]));
     return {
