@@ -46,7 +46,7 @@ jobs:
       - run: echo $$ >/sys/fs/cgroup/cgroup.procs && .ci/${{ inputs.suite }} ${{ matrix.group }}
   special:
     # The cluster needs root and cgroup v1. It runs once the repository's variable SYSTEM_RUNNER names the label of such a runner.
-    if: vars.SYSTEM_RUNNER != '' && github.event_name != 'pull_request'
+    if: vars.SYSTEM_RUNNER != '' && inputs.suite == 'nightly'
     needs: list
     runs-on: ${{ vars.SYSTEM_RUNNER }}
     timeout-minutes: 45

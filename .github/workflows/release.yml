@@ -5,7 +5,7 @@ on:
 permissions:
   contents: read
 jobs:
-  # These two skip the tests that need a special runner unless the variable SYSTEM_RUNNER names one. The notes then say so.
+  # The tests that need a special runner are skipped unless the variable SYSTEM_RUNNER names one. The notes then say so.
   test:
     uses: ./.github/workflows/test.yml
   nightly:

@@ -49,10 +49,7 @@ it("builds a package, a chart that renders and a bill of materials", skipWithout
   const notes = readFileSync(join(folder, "notes.md"), "utf8");
   assert.match(notes, /^\n### /);
   assert.doesNotMatch(notes, /\]\((?!https:|#)/);
-  assert.match(
-    notes,
-    /### Not tested\n\n- .*system.*: `cluster`\.\n- .*nightly.*: `cluster-one-test`, .*\n- .*macOS.*\n$/,
-  );
+  assert.match(notes, /### Not tested\n\n- .*nightly.*: `cluster-one-test`, .*\n- .*macOS.*\n$/);
 });
 
 it("refuses a tag that is not the package's version", skipWithout(helmMissing), () => {

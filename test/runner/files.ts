@@ -8,7 +8,6 @@ import { needsOf } from "./needs.ts";
  * installed in few groups.
  */
 const SYSTEM_GROUPS = {
-  cluster: /^cluster$/,
   kubernetes: /^(kubernetes|runc)$/,
   brokers: /^(kafka|nats|rabbitmq)$/,
   browser: /^chromium$/,
@@ -21,7 +20,7 @@ const SYSTEM_GROUPS = {
 
 /** A nightly file belongs to the first group that matches its path. Divide a group before it takes 30 minutes. */
 const NIGHTLY_GROUPS = {
-  "cluster-one-test": /^test\/kubernetes\/one-test/,
+  "cluster-one-test": /^test\/kubernetes\/(one-test|cluster\.)/,
   "cluster-browser": /^test\/kubernetes\/browser/,
   "cluster-installers": /^test\/kubernetes\/installers/,
   // Only a special runner has a cluster, so these groups hold no file that can do without one.
@@ -53,7 +52,8 @@ const NIGHTLY_GROUPS = {
   "failing-target-descriptors-plans": /^test\/integration\/failing-target\/descriptors-plans/,
   "failing-target-descriptors-scripts": /^test\/integration\/failing-target\/descriptors-scripts/,
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
-  "shared-swarms": /^test\/(integration\/(upgrade|other-runs|refusing-agents|queue|factor|journeys\/)|asked\/runs)/,
+  "shared-swarms":
+    /^test\/(integration\/(upgrade|other-runs|grafana-links|refusing-agents|queue|factor|journeys\/)|asked\/runs)/,
   integration: /^test\/integration\//,
   grafana: /^test\/dashboards\/judge\//,
   mixes: /^test\/cli\/breakpoint\//,

@@ -71,8 +71,8 @@ it("gives each group of system and nightly tests a job, and only the cluster a s
     const listed = ["hosted", "special"].flatMap((runner) => JSON.parse(list(suite, runner)));
     assert.deepEqual(new Set(testFiles(suite).map((file) => groupOf(file, suite))), new Set(listed));
   }
-  const special = testFiles("system").filter((file) => groupOf(file, "system") === "cluster");
-  assert.deepEqual([list("system", "special"), special], ['["cluster"]', ["test/kubernetes/cluster.system.test.ts"]]);
+  assert.equal(list("system", "special"), "[]");
+  assert.match(list("nightly", "special"), /^\[("cluster[\w-]*",?)+\]$/);
   const helpers = CODE_FILES.filter((file) => file.startsWith("test/") && !file.endsWith(".test.ts"));
   assert.deepEqual(helpers.filter(hasNightlyParts), []);
 });
@@ -103,6 +103,6 @@ it("runs the named files and folders, and prints the skips but nothing about a t
 it("refuses an unknown group or kind", () => {
   const { status, stderr } = run("--system", "chaso");
   assert.equal(status, 2);
-  assert.match(stderr, /^There is no group "chaso". The groups are: cluster, .*, node-only\.\n$/);
+  assert.match(stderr, /^There is no group "chaso". The groups are: kubernetes, .*, node-only\.\n$/);
   assert.throws(() => kindOf("a.test.ts", "// Kind: first"), /not "first"/);
 });

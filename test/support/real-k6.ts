@@ -29,7 +29,7 @@ export class Recorded {
   readonly #program: string | null;
 
   constructor(testFile: string, program = K6) {
-    this.#file = testFile.replace(/(\.system\.test)?\.ts$/, ".k6.json");
+    this.#file = testFile.replace(/(\.\w+\.test)?\.ts$/, ".k6.json");
     this.#values = existsSync(this.#file) ? JSON.parse(readFileSync(this.#file, "utf8")) : {};
     this.#program = program;
   }

@@ -1,4 +1,4 @@
-// Runs the manual's `up --rm` on real kubelets, with the image that the Dockerfile builds. The nightly files beside this one
+// Runs the manual's `up --rm` on real kubelets, with the image that the Dockerfile builds. The files beside this one
 // follow the rest of the manual.
 // Kind: real-time, because its run must keep its rate while the cluster needs both cores.
 

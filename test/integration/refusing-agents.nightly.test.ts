@@ -11,7 +11,6 @@ import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newOperator } from "../../node/wire/permit.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
-import { describeNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import { until } from "../support/until.ts";
@@ -168,7 +167,7 @@ describe("an agent that refuses a run", () => {
   );
 });
 
-describeNightly("the manual's steps", () => {
+describe("the manual's steps", () => {
   /** Replaces the agents one at a time. Each new one has a name and a state directory of its own, like a new pod. */
   async function roll(agents, generation, flags) {
     const all = [...agents];

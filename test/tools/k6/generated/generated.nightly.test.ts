@@ -18,7 +18,7 @@ import { factsOf, violationsOf } from "./properties.ts";
 import { generate } from "./script.ts";
 import { startTarget } from "./target.ts";
 
-const SEEDS = seedsOf("2", "1-60");
+const SEEDS = seedsOf("1-60");
 const recorded = new Recorded(import.meta.filename);
 
 const folder = temporaryFolder();

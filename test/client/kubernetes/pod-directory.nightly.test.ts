@@ -10,7 +10,6 @@ import { publish } from "../../../node/package/library.mjs";
 import { newOperator } from "../../../node/wire/permit.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { AgentProcesses } from "../../support/agents.ts";
-import { describeNightly } from "../../support/nightly.ts";
 import { until } from "../../support/until.ts";
 import { FakeCluster, kubeconfig, pod, TO } from "./fake-cluster.ts";
 
@@ -137,7 +136,7 @@ describe("the token", { concurrency: 2 }, () => {
   });
 });
 
-describeNightly("when the node falls silent", { concurrency: true }, () => {
+describe("when the node falls silent", { concurrency: true }, () => {
   it("during an upload, the file goes to another pod", async () => {
     const cluster = clusterOf("PUT /api/v1/blobs/");
     // An upload of this size is allowed 215 s, so only the probes can end it sooner.

@@ -7,7 +7,6 @@ import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { FakeCluster, pod, TO } from "../../../client/kubernetes/fake-cluster.ts";
 import { objectsOf } from "../../../kubernetes/manifest.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
-import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
 import { installed, PACKAGES, virtualPythonIn } from "./packages.ts";
 import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
@@ -122,7 +121,7 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
-  itNightly("ends a search for the breaking point for such an import", async () => {
+  it("ends a search for the breaking point for such an import", async () => {
     const { code, output } = await run(
       `breakpoint misses.py --rate 1 --max-rate 2 --step-duration 20s --target HOST ${to}`,
     );
@@ -130,21 +129,18 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
-  itNightly("gives each user the wait that makes constant_total_ips a total", async () => {
+  it("gives each user the wait that makes constant_total_ips a total", async () => {
     const { code, received, output } = await run(`${LOCUST} paced.py -u 6 -i 6 --expect-workers 3 ${to}`);
     // Six users make ten iterations a second if each waits 0.6 s.
     assert.deepEqual([code, received], [0, Array(6).fill("GET /6")], output);
   });
 
-  itNightly(
-    "runs a file of pytest functions, and takes nothing that pytest searches for as a missing file",
-    async () => {
-      const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
-      assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
-    },
-  );
+  it("runs a file of pytest functions, and takes nothing that pytest searches for as a missing file", async () => {
+    const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
+    assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
+  });
 
-  itNightly("a Job brings the packages that fit into its ConfigMap, and is refused for one that does not", async () => {
+  it("a Job brings the packages that fit into its ConfigMap, and is refused for one that does not", async () => {
     using target = await startTarget();
     const agent = pod("a", to.slice("--to ".length));
     agent.object.spec.containers[0].ports.push({ name: "api" });
@@ -179,18 +175,15 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.deepEqual([inPod.code, target.received], [0, ["GET /hello-1.0-4"]], inPod.stderr);
   });
 
-  itNightly("publish has the exit code too", async () => {
+  it("publish has the exit code too", async () => {
     const { code, output } = await run(`publish gate.py --vus 1 --duration 3s --target HOST ${to}`);
     assert.equal(code, 3, output);
   });
 
-  itNightly(
-    "ends after --iterations if the file does not import the plug-in, and most processes have no user",
-    async () => {
-      const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
-      assert.deepEqual([code, received.length], [0, 7], output);
-    },
-  );
+  it("ends after --iterations if the file does not import the plug-in, and most processes have no user", async () => {
+    const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
+    assert.deepEqual([code, received.length], [0, 7], output);
+  });
 });
 
 it("locust-plugins decides the kind of master only if the test uses it", WITH_USER_PACKAGES, async () => {

@@ -11,7 +11,6 @@ import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { scriptFile, until } from "../../engine/sandbox/support.ts";
 import { startTarget } from "../../engine/support.ts";
 import { loadswarm, loadswarmWith, shell, temporaryFolder } from "../../support/cli.ts";
-import { itNightly } from "../../support/nightly.ts";
 import { MAIN } from "../../support/program.ts";
 
 const IMPORTS = `import http from "k6/http"; import exec from "k6/execution"; import { SharedArray } from "k6/data";
@@ -128,7 +127,7 @@ for (const [where, flagsOf] of [
       assert.equal(stdout.trimEnd().split("\n").at(-1), "3,3,3,3,3,3,1");
     });
 
-    itNightly("32 MiB from setup reach every VU, teardown and handleSummary", async () => {
+    it("32 MiB from setup reach every VU, teardown and handleSummary", async () => {
       const { code, stdout, stderr, to } = await run(
         `${SIX_VUS} ${tokens(512)}
         export default function (tokens) { send("use", sha256(tokens[511], "hex")); }
@@ -140,7 +139,7 @@ for (const [where, flagsOf] of [
       assert.deepEqual([to("use"), to("teardown")], [Array(6).fill(hash), [hash]]);
     });
 
-    itNightly("a larger result is refused with its size before any load, and teardown gets it", async () => {
+    it("a larger result is refused with its size before any load, and teardown gets it", async () => {
       const { code, stdout, to } = await run(
         `export const setup = () => "x".repeat(2 ** 26); export default () => send("use");
         export const teardown = (text) => send("teardown", text.length);`,
@@ -282,7 +281,7 @@ it("k6 and Artillery name a file that stayed behind, and their hints give a righ
   }
 });
 
-itNightly("an agent that joins later gets the same rows and a large result of setup", async () => {
+it("an agent that joins later gets the same rows and a large result of setup", async () => {
   await using target = await startTarget();
   // Each of four equal stripes has some of twelve VUs. Four VUs would leave the second stripe empty.
   const file = scriptFile(`${IMPORTS} ${tokens(20)} export const options = { vus: 12, duration: "5m" };

@@ -87,6 +87,6 @@ async function judge(seed, timed) {
 }
 
 describe("breakpoint keeps the mix, and has the limit in its range", { concurrency: 4 }, () => {
-  for (const seed of seedsOf("1-2", "1-50"))
+  for (const seed of seedsOf("1-50"))
     it(`for seed ${seed}, a mix of ${mixOf(seed).kind}`, () => measure((timed) => judge(seed, timed)));
 });

@@ -9,7 +9,6 @@ import { findJava } from "../../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { JMETER } from "../../support/jmeter.ts";
 import { group, http, jmx } from "../../support/jmx.ts";
-import { itNightly } from "../../support/nightly.ts";
 import { Runs } from "./generated/runs.ts";
 
 const SOURCES = {
@@ -99,7 +98,7 @@ describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
     assert.match(output.replace(/\s+/g, " "), /stay behind: \S*classes\/old\/broken\.jar/);
   });
 
-  itNightly("a function that the user's JMeter does not know either is sent as text, with a warning", async () => {
+  it("a function that the user's JMeter does not know either is sent as text, with a warning", async () => {
     const { code, output, requests } = await runs.run("swarm", planOf("/${__urlencode(${__nobody(1)})}"));
     assert.deepEqual([code, requests], [0, Array(6).fill("/%24%7B__nobody%281%29%7D")], output);
     assert.match(output, /calls __nobody/);

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { Swarm } from "../chaos/disturb/swarm.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
-import { itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -47,7 +46,7 @@ describe("work that moves between four agents", () => {
     server.close().closeAllConnections();
   });
 
-  itNightly("a script that is scaled far beyond its one VU gets small numbers on every agent", async () => {
+  it("a script that is scaled far beyond its one VU gets small numbers on every agent", async () => {
     const published = publish(
       "scaled.js",
       `import { sleep } from "k6";

@@ -10,7 +10,6 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
-import { itNightly } from "../support/nightly.ts";
 import { COMMAND } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -71,7 +70,7 @@ describe("a run beside another", () => {
     assert.match((await cli("report", culprit)).stdout.replace(/\s+/g, " "), /regular expression of a capture/);
   });
 
-  itNightly("names the plan that took the connections", async (t) => {
+  it("names the plan that took the connections", async (t) => {
     const hanging = { executor: "constant-arrival-rate", rate: 200, duration: "20s", flow: [{ get: "/hang" }] };
     const { code, text, overlap, culprit } = await beside(t, (target) => planOf(target, hanging));
     assert.equal(code, 111);
@@ -80,7 +79,7 @@ describe("a run beside another", () => {
     assert.doesNotMatch(text, WRONG_ADVICE);
   });
 
-  itNightly("names the script that took the CPU", async (t) => {
+  it("names the script that took the CPU", async (t) => {
     const script = `export const options = { duration: "20s" };
       export default () => { for (const until = Date.now() + 200; Date.now() < until; ); };`;
     const { overlap, text } = await beside(t, () => script, 16);
@@ -96,7 +95,7 @@ describe("a run beside another", () => {
     assert.doesNotMatch((await cli("accept", summary.run)).stderr, /shared its target/);
   });
 
-  itNightly("is no baseline if a script had the same target", async (t) => {
+  it("is no baseline if a script had the same target", async (t) => {
     const script = (_, same) => `import http from "k6/http";\nexport default () => http.get("${same}/other");`;
     const { code, overlap, summary, culprit, cli } = await beside(t, script, 10);
     assert.deepEqual([code, overlap.sameTarget], [0, true]);

@@ -9,7 +9,6 @@ import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { freePort } from "../../../support/free-port.ts";
-import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_1, LOCUST_2, UV_FOLDER, WITH_UV } from "../../../support/python.ts";
 import { virtualPythonIn } from "./packages.ts";
 import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
@@ -109,34 +108,30 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     assert.doesNotMatch(again.output, /Getting (quick|newer)|Sending/);
   });
 
-  itNightly(
-    "get them with uv if that has installed the packages, even if its settings ask for a build",
-    WITH_UV,
-    async () => {
-      const folder = folderWith({});
-      const env = { PATH: `${UV_FOLDER}:${process.env.PATH}`, UV_DEFAULT_INDEX: index.url, UV_NO_CACHE: "1" };
-      const python = virtualPythonIn(folder);
-      const flags = ["--python", python, "--no-index", "-f", wheels, "--target", `${folder}/site-packages`];
-      execFileSync("uv", ["pip", "install", "-q", ...flags, "quick"], { env });
-      // The package now looks as if it was installed on a Mac.
-      writeFileSync(`${folder}/site-packages/quick-1.0.dist-info/WHEEL`, "Tag: cp39-abi3-macosx_11_0_arm64\n");
-      // The index has no source, so a request to build would fail.
-      writeFileSync(`${folder}/uv.toml`, 'no-binary-package = ["quick"]\n');
-      const list = `${folder}/list.txt`;
-      writeFileSync(list, "--no-binary quick\n");
-      const settings = {
-        UV_CONFIG_FILE: `${folder}/uv.toml`,
-        UV_CONSTRAINT: list,
-        UV_OVERRIDE: list,
-        XDG_CACHE_HOME: folder,
-      };
-      const { code, received, output } = await run("word.py", { python, ...settings, ...env });
-      assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
-      assert.match(output, /Getting quick 1\.0 .* with uv/);
-    },
-  );
+  it("get them with uv if that has installed the packages, even if its settings ask for a build", WITH_UV, async () => {
+    const folder = folderWith({});
+    const env = { PATH: `${UV_FOLDER}:${process.env.PATH}`, UV_DEFAULT_INDEX: index.url, UV_NO_CACHE: "1" };
+    const python = virtualPythonIn(folder);
+    const flags = ["--python", python, "--no-index", "-f", wheels, "--target", `${folder}/site-packages`];
+    execFileSync("uv", ["pip", "install", "-q", ...flags, "quick"], { env });
+    // The package now looks as if it was installed on a Mac.
+    writeFileSync(`${folder}/site-packages/quick-1.0.dist-info/WHEEL`, "Tag: cp39-abi3-macosx_11_0_arm64\n");
+    // The index has no source, so a request to build would fail.
+    writeFileSync(`${folder}/uv.toml`, 'no-binary-package = ["quick"]\n');
+    const list = `${folder}/list.txt`;
+    writeFileSync(list, "--no-binary quick\n");
+    const settings = {
+      UV_CONFIG_FILE: `${folder}/uv.toml`,
+      UV_CONSTRAINT: list,
+      UV_OVERRIDE: list,
+      XDG_CACHE_HOME: folder,
+    };
+    const { code, received, output } = await run("word.py", { python, ...settings, ...env });
+    assert.deepEqual([code, received], [0, twice("/ran-lib")], output);
+    assert.match(output, /Getting quick 1\.0 .* with uv/);
+  });
 
-  itNightly("run .start files in the order of PEP 829, unless the user's Python ignores them", async () => {
+  it("run .start files in the order of PEP 829, unless the user's Python ignores them", async () => {
     const files = {
       "a.start": "# A comment\nstarted:missing\nstarted\nstarted:Steps.add\n",
       "a.pth": "import started; started.SEEN.append('replaced')\n",
@@ -154,7 +149,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     assert.deepEqual([earlier.code, earlier.received], [0, twice("/replaced/pth")], earlier.output);
   });
 
-  itNightly("get the build of a package that needs no libraries of the system", async () => {
+  it("get the build of a package that needs no libraries of the system", async () => {
     const folder = folderWith({});
     const build = (word) => `BUILD = "${word}"\n`;
     const code = `${build("system")}try: from psycopg_binary import BUILD\nexcept ImportError: pass\n`;
@@ -183,7 +178,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
   }
   const release = (name, version) => ({ name, version, code: `VERSION = "${version}"\n` });
 
-  itNightly("get the next patch release that has a wheel, which each run says", async () => {
+  it("get the next patch release that has a wheel, which each run says", async () => {
     const env = installedApart([release("patched", "2.2.2")]);
     const releases = ["2.2.1", "2.2.4", "2.2.5", "2.2.10", "2.3.0"].map((each) => release("patched", each));
     buildWheels(LOCUST_2.python, wheels, releases);
@@ -194,7 +189,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     }
   });
 
-  itNightly("get neither another minor version nor a patch release that a library excludes", async () => {
+  it("get neither another minor version nor a patch release that a library excludes", async () => {
     const pinning = { name: "pinning", tag: "py3-none-any", fields: "Requires-Dist: core (==1.0.0)\n" };
     const env = installedApart([
       release("minor", "1.26.4"),
@@ -246,7 +241,7 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     }
   });
 
-  itNightly("get no load for a package that needs a library which they lack, and name it", async () => {
+  it("get no load for a package that needs a library which they lack, and name it", async () => {
     const folder = folderWith({});
     install(LOCUST_2.python, wheels, `${folder}/site-packages`, "linked");
     // The module now needs a library that only the user's Python finds.
@@ -260,14 +255,14 @@ describe("agents without the user's compiled packages", { skip: LOCUST_1.skip ||
     assert.match(output, /libx\.so\.6.*linked 1\.0 does not load on the agents' system/);
   });
 
-  itNightly("outlive a package that crashes Python, and name it", async () => {
+  it("outlive a package that crashes Python, and name it", async () => {
     const { code, output } = await run("crash.py", { seconds: 3 });
     assert.notEqual(code, 0, output);
     assert.match(output, /SIGSEGV in quick 1\.0, at site-packages\/quick\/__init__\.py:9/);
     await untilMembers(first.apiUrl, 2, 1000);
   });
 
-  itNightly("carry the share of an agent that cannot run the packages, which names them", async () => {
+  it("carry the share of an agent that cannot run the packages, which names them", async () => {
     const flags = ["--python", LOCUST_1.python];
     await startAgentIn(processes, { name: "other", join: [first.listen], flags });
     await untilMembers(first.apiUrl, 3, 60_000);
