@@ -27,7 +27,9 @@ function run(config, scenario, text: string, hasProcessor: boolean, users: numbe
     ...(hasProcessor && { processor: "./hooks.cjs" }),
   };
   const test = JSON.stringify({ config: own, scenarios: [scenario] }, null, 2);
-  return runForExamples({ "test.yml": test, "users.csv": text, "hooks.cjs": "module.exports = {};" });
+  const files = { "test.yml": test, "users.csv": text, "hooks.cjs": "module.exports = {};" };
+  // A stall of the machine would otherwise drop arrivals, and leave too few failures to name a row.
+  return runForExamples(files, { "late-limit": 60_000 });
 }
 
 for (const hasProcessor of [false, true]) {
