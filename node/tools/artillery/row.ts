@@ -13,8 +13,8 @@ export const artillery: Tool = {
   cost: {
     requestsPerCore: 800,
     benchmark: "an Artillery file with a small processor",
-    runMiB: 80,
-    workerMiB: 35,
+    runMiB: 125,
+    workerMiB: 39,
     vuKiB: 24,
     pool: "per-iteration",
   },

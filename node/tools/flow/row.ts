@@ -12,8 +12,8 @@ export const flow: Tool = {
   cost: {
     requestsPerCore: 9000,
     benchmark: "three steps with a capture and checks",
-    runMiB: 35,
-    workerMiB: 33,
+    runMiB: 45,
+    workerMiB: 36,
     vuKiB: 14,
     pool: "shared",
   },

@@ -31,8 +31,8 @@ export const k6: Tool = {
   cost: {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",
-    runMiB: 80,
-    workerMiB: 35,
+    runMiB: 125,
+    workerMiB: 39,
     vuKiB: 24,
     pool: "per-vu",
     browserScenarios: (plan) => browserScenarios(k6OptionsOf(plan)),

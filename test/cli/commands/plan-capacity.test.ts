@@ -165,7 +165,7 @@ it("plan-capacity says what it assumes about a script, and takes the real figure
   assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
   const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
   assert.match(told, /at peak: 20 requests.*benchmark of a simple recorded script/s);
-  assert.match(told, /766 MiB; memory limit 2,688 MiB.*load threads +6\.7 +165,000/s);
+  assert.match(told, /871 MiB; memory limit 2,688 MiB.*load threads +6\.7 +165,000/s);
   assert.match(await estimate("--requests-per-core", "100"), /load threads +33 +1,500/);
   assert.doesNotMatch(told, /is taken to/);
 });
@@ -341,7 +341,7 @@ describe("capacity", () => {
     const [small, large] = [1, 5000].map((steps) => sized(demand, { ...machines, nodes: 200 }, steps));
     assert.deepEqual(
       [small.perAgent.minMemoryMiB, small.perAgent.memoryMiB, large.perAgent.memoryMiB],
-      [1024, 2688, 3456],
+      [1152, 2688, 3584],
     );
     assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [121, 1000]);
   });
