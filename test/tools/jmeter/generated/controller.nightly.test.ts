@@ -96,10 +96,11 @@ describe("as in one JMeter", { skip: JMETER.skip }, () => {
   });
 
   it("a swarm names what it lacks and what its agents do not share, however the names are made", async () => {
+    // A variable that was not sent stops its thread at once, so it comes last.
     const code = `while (org.apache.jmeter.threads.JMeterContextService.getThreadCounts().startedThreads < 6) Thread.sleep(20);
       name = "id" + "s"; w = new FileWriter(name, true); w.write("1"); w.close(); new FileReader(name).close();
-      System.getenv("late".toUpperCase()); System.getenv("NOBODY" + "_HAS");
-      new File("no" + "where").isFile(); new File("li" + "sted").list(); new FileReader("../" + "up" + 1);`;
+      new File("no" + "where").isFile(); new File("li" + "sted").list(); try { new FileReader("../" + "up" + 1); } catch (e) {}
+      System.getenv("NOBODY" + "_HAS"); System.getenv("late".toUpperCase());`;
     const files = {
       "plan.jmx": jmx(group({ threads: 6, loops: 1 }, script(code), get("a"))),
       "listed/a": "",
