@@ -96,11 +96,9 @@ describe("as in one JMeter", { skip: JMETER.skip }, () => {
   });
 
   it("a swarm names what it lacks and what its agents do not share, however the names are made", async () => {
-    // A variable that was not sent stops its thread at once, so it comes last.
     const code = `while (org.apache.jmeter.threads.JMeterContextService.getThreadCounts().startedThreads < 6) Thread.sleep(20);
       name = "id" + "s"; w = new FileWriter(name, true); w.write("1"); w.close(); new FileReader(name).close();
-      new File("no" + "where").isFile(); new File("li" + "sted").list(); try { new FileReader("../" + "up" + 1); } catch (e) {}
-      System.getenv("NOBODY" + "_HAS"); System.getenv("late".toUpperCase());`;
+      new File("no" + "where").isFile(); new File("li" + "sted").list(); new FileReader("../" + "up" + 1);`;
     const files = {
       "plan.jmx": jmx(group({ threads: 6, loops: 1 }, script(code), get("a"))),
       "listed/a": "",
@@ -110,12 +108,18 @@ describe("as in one JMeter", { skip: JMETER.skip }, () => {
 
     assert.equal(exitCode, 111, output);
     const text = output.replace(/\s+/g, " ");
-    for (const hint of [
-      /--include listed --include \.\.\/up1 /,
-      /add --include-env LATE (?!-)/,
-      /wrote ids and another read/,
-    ])
+    for (const hint of [/--include listed --include \.\.\/up1 /, /wrote ids and another read/])
       assert.match(text, hint);
+  });
+
+  // This needs a run of its own, because the first such read stops the load at once.
+  it("a swarm names a variable that it lacks, however the name is made", async () => {
+    const code = 'System.getenv("NOBODY" + "_HAS"); System.getenv("late".toUpperCase());';
+    const plan = jmx(group({ threads: 6, loops: 1 }, script(code), get("a")));
+    const { code: exitCode, output } = await runs.run("swarm", { "plan.jmx": plan });
+
+    assert.equal(exitCode, 111, output);
+    assert.match(output.replace(/\s+/g, " "), /add --include-env LATE (?!-)/);
   });
 
   it("setUp creates the data and sets the threads, errors are errors, and the UDP port stops the test", async () => {
