@@ -98,7 +98,7 @@ function upgrade(installer: Installer): void {
   step("loses no request in an upgrade", async () => {
     const old = await bed.agents(2);
     // Only a command of their own release publishes to the old agents.
-    const released = `${process.execPath} ${checkOutRelease(`${bed.cluster.home}/last-release`)}`;
+    const released = `${process.execPath} ${checkOutRelease(`${bed.cluster.home}/release-${crypto.randomUUID()}`)}`;
     assertExact(await bed.during(old, () => installer.upgrade().then(() => replaced(old)), released));
     for (const { image } of await bed.agents(2)) assert.equal(image, `${REGISTRY}/loadswarm:${VERSION}`);
   });
