@@ -146,7 +146,8 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
     const { code, summary, stderr } = await publish("serial", plan, 46);
 
-    assert.equal(code, 0, stderr);
+    // The plan's assertion fails on purpose, which crosses the default thresholds.
+    assert.equal(code, 99, stderr);
     const order = target.requests.map(({ name }) => name.replace(/five|quarter/, "first"));
     assert.deepEqual(
       order.filter((name, i) => name !== order[i - 1]),
