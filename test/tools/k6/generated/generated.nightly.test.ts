@@ -26,6 +26,8 @@ const folder = temporaryFolder();
 for (const name of ["part-0", "part-1"]) writeFileSync(join(folder, name), name);
 process.env.LATE = "shell";
 const INCLUDED = ["--include-env", "LATE"];
+/** Some scripts throw on purpose. */
+const MAY_THROW = ["--threshold", "iteration_failed=rate<=1"];
 const target = await startTarget();
 const processes = new AgentProcesses();
 const agents = [];
@@ -63,7 +65,7 @@ function receivedFrom(...args: string[]) {
   return measure(async (timed) => {
     const view = await newestView();
     const { flags, received } = target.newRun();
-    const { code, stdout, stderr } = await loadswarm(...args, ...flags);
+    const { code, stdout, stderr } = await loadswarm(...args, ...flags, ...MAY_THROW);
     const newViews = (await newestView()) - view;
     timed(() =>
       assert.deepEqual([code, newViews], [0, 0], `exit code ${code}, ${newViews} new views\n${stdout}${stderr}`),
