@@ -184,7 +184,7 @@ export function jobs(): void {
     bed.target.clearLog();
     await startJob("plan.yaml --name killed");
     const run = await bed.cluster.until("the run begins", async () => bed.target.runs()[0]);
-    const kill = "kill -9 $(grep -l bin/loadswar[m] /proc/[0-9]*/cmdline | cut -d/ -f3)";
+    const kill = "kill -9 $(grep -l bundles/mai[n] /proc/[0-9]*/cmdline | cut -d/ -f3)";
     // The shell ends with the container, so its exit code says nothing.
     await bed.cluster.attempt(`kubectl -n loadswarm exec job/killed -- sh -c '${kill}'`);
     await bed.cluster.until("the second pod follows the run", async () => {
