@@ -7,8 +7,8 @@ import { FILE, lineOf } from "./simulated.ts";
 /** The clocks of the simulated agents differ a little. */
 const MAX_CLOCK_ERROR_MS = 100;
 
-/** The summary draws this line at 1.5, by its own estimate of the requests. */
-const MAX_TWIN_RATIO = 1.6;
+/** The summary names two values if their requests differ by less than 1.5 times. It estimates those, so this is a little more. */
+const MAX_ALIKE_RATIO = 1.6;
 
 const isPlantedFailure = ({ name, status }) => name === "order" && (status === 200 || status === 401);
 
@@ -67,9 +67,10 @@ function checkedLine(run, ids, { id: _id, name: _name, at, durationMs, ...exampl
 /** The planted cause must be named if the log leaves no doubt, and nothing else may be. */
 function checkCommon(run, ids, failure, own, log) {
   const { count, ...named } = failure.common ?? {};
+  const instanceNamed = (index) => (run.hasHeader ? `pod-${index}` : `10.0.0.${index}:80`);
   const planted = {
     row: { file: FILE, line: lineOf(run.bad) },
-    instance: run.hasHeader ? `pod-${run.bad}` : `10.0.0.${run.bad}:80`,
+    instance: instanceNamed(run.bad),
     agent: ids[run.badAgent],
     zone: run.zones[run.bad],
   };
@@ -78,9 +79,12 @@ function checkCommon(run, ids, failure, own, log) {
   if (isDoubtful && failure.common === undefined) return;
   // With kept connections, an agent and an instance can have the same failures and nearly the same requests.
   const requestsWith = (kind) => log.filter((line) => line[kind] === own[0][kind]).length;
-  const twin = { agent: "instance", instance: "agent" }[run.cause];
-  const hasTwin = run.isSticky && own.every((line) => line[twin] === own[0][twin]);
-  if (hasTwin && requestsWith(twin) < MAX_TWIN_RATIO * requestsWith(run.cause)) delete named[twin];
+  const [{ agent, instance }] = own;
+  const names = { agent: ids[agent], instance: instanceNamed(instance) };
+  const other = { agent: "instance", instance: "agent" }[run.cause];
+  const isShared = run.isSticky && own.every((line) => line[other] === own[0][other]);
+  const isAlike = isShared && requestsWith(other) < MAX_ALIKE_RATIO * requestsWith(run.cause);
+  if (isAlike && named[other] === names[other]) delete named[other];
   assert.deepEqual(named, { [run.cause]: planted[run.cause] }, `${own.length} failures have a cause`);
   assert.equal(count, own.length);
 }

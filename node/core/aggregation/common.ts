@@ -74,10 +74,13 @@ export class CommonFinder {
       .filter((tally) => tally.count >= NEARLY_ALL * count)
       .map((tally) => ({ ...tally, share: Math.max(tally.share, this.#shareOf(tally, cause)) }))
       .filter((tally) => chanceOf(Math.min(count, spread.iterations), tally.count / count, tally.share) < MAX_CHANCE);
-    // A thread knows only an instance's part of its own requests. Beside an agent or a zone, the swarm's figure must count.
-    const hasPlace = unlikely.some(({ kind }) => kind === "agent" || kind === "zone");
+    // A thread reports an instance's share of that thread's requests. The share of an agent or a zone is one of the whole
+    // swarm's requests, so an instance is compared with them by that measure too.
+    const hasAgentOrZone = unlikely.some(({ kind }) => kind === "agent" || kind === "zone");
     const ranked = unlikely.map((one) =>
-      hasPlace && one.kind === "instance" ? { ...one, share: Math.min(one.share, this.#shareOf(one, cause)) } : one,
+      hasAgentOrZone && one.kind === "instance"
+        ? { ...one, share: Math.min(one.share, this.#shareOf(one, cause)) }
+        : one,
     );
     const least = Math.min(...ranked.map(({ share }) => share));
     const named = ranked.filter(({ share }) => share < MAX_RATIO * least).sort((a, b) => b.share - a.share);
