@@ -23,5 +23,5 @@ export function readCsv(text: string): object {
     const step = ({ data }: { data: string[] }): void => take(data);
     require("papaparse").parse(text, { delimiter: ",", fastMode: false, skipEmptyLines: true, step });
   }
-  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true };
+  return { ok: true, fields, rowCount: writer.rowCount, lines: [], bytes: writer.finish(), isText: true };
 }
