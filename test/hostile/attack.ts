@@ -9,6 +9,8 @@ import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 export const FRAMES = 1_000_000;
 /** The minimum fraction of an agent's main-thread timers that must fire less than 100 ms late. */
 const MIN_IN_TIME = 0.99;
+/** A stall of up to 0.7 s loses no load, and its first 100 ms do not count as late. */
+const MAX_LATE_MS = 600;
 /** After the attacks, an agent's memory must return to within this much of what it was before them. */
 const MAX_KEPT_MIB = 32;
 /** V8 returns memory only some time after the work has ended. */
@@ -107,6 +109,19 @@ export class Arena implements AsyncDisposable {
     assert.ok(rate > 0.9 * RATE && rate < 1.1 * RATE, `${rate} hits a second`);
     assert.ok(inTime >= MIN_IN_TIME, `${inTime} of the timers within 100 ms`);
     return metrics;
+  }
+
+  /**
+   * Asserts that the kept peers' leaving stalled no agent for long enough to lose load. Links that close together are handled
+   * in one turn of the event loop, so some timers are late.
+   */
+  async recoversFromLeavingPeers(before: readonly Metrics[]): Promise<void> {
+    const { swarm } = this;
+    await sleep(SETTLE_MS);
+    const lateMs = Math.max(...(await swarm.metrics()).map((now, i) => now.lateMs - before[i]!.lateMs));
+    console.log(`leaving: timers were late for ${lateMs.toFixed(0)} ms`);
+    assert.equal(await swarm.shed(), 0, "no load is shed");
+    assert.ok(lateMs <= MAX_LATE_MS, `timers were late for ${lateMs} ms`);
   }
 
   /** Asserts that each agent returns the memory that the attacks have taken, while its load goes on. */

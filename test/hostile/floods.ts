@@ -111,7 +111,7 @@ export const identities: Attack = async (arena, frames) => {
     peers.push(peer);
     await peer.send({ pull: true });
   }
-  await Promise.all(peers.map((peer) => peer.stop()));
+  arena.keep(peers);
   return frames;
 };
 
