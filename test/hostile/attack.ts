@@ -9,8 +9,11 @@ import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 export const FRAMES = 1_000_000;
 /** The minimum fraction of an agent's main-thread timers that must fire less than 100 ms late. */
 const MIN_IN_TIME = 0.99;
-/** A stall of up to 0.7 s loses no load, and its first 100 ms do not count as late. */
-const MAX_LATE_MS = 600;
+/**
+ * Links that close together are handled in one turn of the event loop, which may make timers late for this long. A stall of
+ * up to 0.7 s loses no load, and its first 100 ms do not count as late.
+ */
+const MAX_LEAVING_LATE_MS = 600;
 /** After the attacks, an agent's memory must return to within this much of what it was before them. */
 const MAX_KEPT_MIB = 32;
 /** V8 returns memory only some time after the work has ended. */
@@ -69,21 +72,28 @@ export class Arena implements AsyncDisposable {
     return peer;
   }
 
-  /** Keeps these peers running until the attack's effects have been checked. */
+  /** Keeps these peers running until the attack's effects have been checked. The swarm must then endure their leaving too. */
   keep(peers: readonly HostilePeer[]): void {
     this.#staying.push(...peers);
   }
 
   /** Runs the attack and asserts that no agent is killed or sheds load, and that the rate, shares and plan stay. */
   async endures(name: string, attack: () => Promise<number>): Promise<Metrics[]> {
-    try {
-      return await this.#endures(name, attack);
-    } finally {
+    const leave = async () => {
       await Promise.all(this.#staying.splice(0).map((peer) => peer.stop()));
+      return 0;
+    };
+    try {
+      const metrics = await this.#endures(name, attack);
+      if (this.#staying.length > 0) await this.#endures(`leaving after ${name}`, leave, MAX_LEAVING_LATE_MS);
+      return metrics;
+    } finally {
+      await leave();
     }
   }
 
-  async #endures(name: string, attack: () => Promise<number>): Promise<Metrics[]> {
+  /** `maxLateMs` takes the place of the usual bound on late timers. */
+  async #endures(name: string, attack: () => Promise<number>, maxLateMs?: number): Promise<Metrics[]> {
     const { swarm } = this;
     const before = await swarm.metrics();
     const stateBefore = await swarm.visibleState();
@@ -107,21 +117,9 @@ export class Arena implements AsyncDisposable {
     assert.equal(await swarm.shed(), 0, "no load is shed");
     if (!this.#isTimed) return metrics;
     assert.ok(rate > 0.9 * RATE && rate < 1.1 * RATE, `${rate} hits a second`);
-    assert.ok(inTime >= MIN_IN_TIME, `${inTime} of the timers within 100 ms`);
+    const minInTime = maxLateMs === undefined ? MIN_IN_TIME : 1 - maxLateMs / (1000 * seconds);
+    assert.ok(inTime >= minInTime, `${inTime} of the timers within 100 ms`);
     return metrics;
-  }
-
-  /**
-   * Asserts that the kept peers' leaving stalled no agent for long enough to lose load. Links that close together are handled
-   * in one turn of the event loop, so some timers are late.
-   */
-  async recoversFromLeavingPeers(before: readonly Metrics[]): Promise<void> {
-    const { swarm } = this;
-    await sleep(SETTLE_MS);
-    const lateMs = Math.max(...(await swarm.metrics()).map((now, i) => now.lateMs - before[i]!.lateMs));
-    console.log(`leaving: timers were late for ${lateMs.toFixed(0)} ms`);
-    assert.equal(await swarm.shed(), 0, "no load is shed");
-    assert.ok(lateMs <= MAX_LATE_MS, `timers were late for ${lateMs} ms`);
   }
 
   /** Asserts that each agent returns the memory that the attacks have taken, while its load goes on. */

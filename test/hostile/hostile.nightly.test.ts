@@ -17,6 +17,7 @@ const ATTACKS: readonly [string, Attack, number][] = [
   ["frames of the maximum size and larger", oversized, Math.max(1, FRAMES / 5000)],
   ["frames of the maximum size that are never completed", hoarding, Math.max(10, Math.min(30, FRAMES / 30_000))],
   ["a flood of malformed and redundant gossip", gossip, Math.max(2000, 0.1 * FRAMES)],
+  ["more peers than may be linked at once", identities, Math.min(300, FRAMES / 1000)],
 ];
 
 describe("a swarm with a running load withstands", { skip: MemoryCgroup.skip() }, () => {
@@ -33,11 +34,6 @@ describe("a swarm with a running load withstands", { skip: MemoryCgroup.skip() }
   for (const [name, attack, frames] of ATTACKS) {
     it(name, () => arena.endures(attack.name, () => attack(arena, frames)).then(() => {}));
   }
-
-  it("more peers than may be linked at once, which then leave together", async () => {
-    const linked = await arena.endures("identities", () => identities(arena, 300));
-    await arena.recoversFromLeavingPeers(linked);
-  });
 
   it("all of these without keeping their memory", () => arena.fallsBack());
 });
